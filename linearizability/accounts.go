@@ -27,8 +27,8 @@ type accounts struct {
 // whose response has no uid.
 func (c *call) signsUp() bool {
 	return c.Op == OpSignup ||
-		(c.isAdmin(AdminCreateBot, AdminImportMember, AdminImportGuest, AdminImportBot) &&
-			!(c.ok() && c.answer.UID == 0))
+		(c.isAdminOp(AdminCreateBot, AdminImportMember, AdminImportGuest, AdminImportBot) &&
+			!(c.succeeded() && c.answer.UID == 0))
 }
 
 func findAccounts(calls []*call) *accounts {
@@ -37,9 +37,9 @@ func findAccounts(calls []*call) *accounts {
 		signUps: map[string][]*call{}}
 	var nameless []*call // a terminal client that waits for approval may not send a name
 	for _, c := range calls {
-		if c.Op == OpLogin && c.ok() && c.Name == "" {
+		if c.Op == OpLogin && c.succeeded() && c.Name == "" {
 			nameless = append(nameless, c)
-		} else if !c.refused() {
+		} else if !c.isRejected() {
 			a.recordCall(c)
 		}
 	}
@@ -50,12 +50,12 @@ func findAccounts(calls []*call) *accounts {
 	}
 	for _, c := range slices.Backward(calls) {
 		switch {
-		case c.refused():
+		case c.isRejected():
 		case c.Erase:
 			a.erasedFrom[a.uidByDevice[c.Dev]] = c.from
-		case c.isAdmin(AdminErase) && c.UID == 0:
+		case c.isAdminOp(AdminErase) && c.UID == 0:
 			a.erasedFrom[lowerASCII(c.Name)] = c.from
-		case c.isAdmin(AdminErase):
+		case c.isAdminOp(AdminErase):
 			a.erasedFrom[c.UID] = c.from
 		}
 	}
@@ -71,15 +71,16 @@ func (a *accounts) recordCall(c *call) {
 	if c.namesUserGroup() {
 		a.groupNames = append(a.groupNames, c)
 	}
-	if c.ok() && (c.signsUp() || c.isAdmin(AdminImportLabel) || c.inRoom(RoomCreateHook)) {
+	if c.succeeded() && (c.signsUp() || c.isAdminOp(AdminImportLabel) || c.isRoomOp(RoomCreateHook)) {
 		a.createdUIDs[uid] = true
 		a.names[uid] = name
 	}
-	if c.ok() && uid != 0 && (c.isAdmin(AdminCreateBot, AdminImportBot, AdminImportLabel) || c.inRoom(RoomCreateHook)) {
+	if c.succeeded() && uid != 0 &&
+		(c.isAdminOp(AdminCreateBot, AdminImportBot, AdminImportLabel) || c.isRoomOp(RoomCreateHook)) {
 		a.integrations[uid] = true
 	}
 	switch opens := c.Op == OpSignup || c.Op == OpLogin; {
-	case opens && c.ok():
+	case opens && c.succeeded():
 		a.uidByDevice[c.Dev] = uid
 		a.deviceNames[c.Dev] = []string{name}
 		a.names[uid] = name
@@ -110,28 +111,28 @@ func (a *accounts) assignToPartition(c *call, all *partitions) {
 		add(c.Name, findTaken, 0, false)
 	case c.Op == OpLogin && c.answer.Code == "E_NO_SUCH_USER":
 		add(c.Name, findFree, 0, false)
-	case c.refused():
-	case c.namesUserGroup() || c.isAdmin(AdminDeleteUserGroup):
+	case c.isRejected():
+	case c.namesUserGroup() || c.isAdminOp(AdminDeleteUserGroup):
 		a.assignUserGroup(c, all)
 	case c.signsUp():
-		add(c.Name, signUp, c.answer.UID, c.unknown())
-	case c.Op == OpLogin && c.ok():
+		add(c.Name, signUp, c.answer.UID, c.hasNoResponse())
+	case c.Op == OpLogin && c.succeeded():
 		add(c.Name, findTaken, c.answer.UID, false)
 	case c.Op == OpDelete:
 		for _, name := range a.deviceNames[c.Dev] {
-			add(name, deleteAccount, a.uidByDevice[c.Dev], c.unknown() || len(a.deviceNames[c.Dev]) > 1)
+			add(name, deleteAccount, a.uidByDevice[c.Dev], c.hasNoResponse() || len(a.deviceNames[c.Dev]) > 1)
 		}
-	case c.isAdmin(AdminDelete):
-		add(c.Name, deleteAccount, 0, c.unknown())
-	case c.isAdmin(AdminErase) && c.ok() && a.createdUIDs[c.UID]:
+	case c.isAdminOp(AdminDelete):
+		add(c.Name, deleteAccount, 0, c.hasNoResponse())
+	case c.isAdminOp(AdminErase) && c.succeeded() && a.createdUIDs[c.UID]:
 		add(c.Name, eraseAccount, c.UID, false)
-	case c.isAdmin(AdminErase): // the uid may belong to a sign-up that got no response
+	case c.isAdminOp(AdminErase): // the uid may belong to a sign-up that got no response
 		add(c.Name, deleteAccount, c.UID, true)
 	}
 }
 
 func (c *call) namesUserGroup() bool {
-	return c.isAdmin(AdminCreateUserGroup, AdminRenameUserGroup)
+	return c.isAdminOp(AdminCreateUserGroup, AdminRenameUserGroup)
 }
 
 // groupID returns the ID of the user group that a call refers to, or 0 if neither the call nor its response has it.
@@ -143,12 +144,12 @@ func (a *accounts) assignUserGroup(c *call, all *partitions) {
 	done := map[string]bool{"": true}
 	add := func(name string, k kind, optional bool) {
 		if !done[lowerASCII(name)] {
-			all.of(object{name: lowerASCII(name)}).add(c, operation{kind: k, uid: c.groupID(), group: true},
-				optional || c.unknown())
+			all.of(object{name: lowerASCII(name)}).add(c, operation{kind: k, uid: c.groupID(), isUserGroup: true},
+				optional || c.hasNoResponse())
 		}
 		done[lowerASCII(name)] = true
 	}
-	if c.isAdmin(AdminCreateUserGroup) {
+	if c.isAdminOp(AdminCreateUserGroup) {
 		add(c.Name, signUp, false)
 		return
 	}
@@ -174,10 +175,12 @@ func (a *accounts) assignUserGroup(c *call, all *partitions) {
 func (a *accounts) partnerUID(c *call) (uid uint64) {
 	signUps := a.signUps[lowerASCII(c.To)]
 	for _, s := range signUps {
-		replaces := func(next *call) bool { return s.ok() && next.ok() && s.to < next.from && next.to < c.from }
+		replaces := func(next *call) bool {
+			return s.succeeded() && next.succeeded() && s.to < next.from && next.to < c.from
+		}
 		switch {
 		case s.from > c.to, slices.ContainsFunc(signUps, replaces):
-		case s.unknown(), uid != 0:
+		case s.hasNoResponse(), uid != 0:
 			return 0
 		default:
 			uid = s.answer.UID
@@ -186,9 +189,9 @@ func (a *accounts) partnerUID(c *call) (uid uint64) {
 	return uid
 }
 
-// mayBeBetween reports whether a call may come from the account caller and name the account other.
-func (a *accounts) mayBeBetween(c *call, caller, other uint64) bool {
-	mayBeFromCaller := a.uidByDevice[c.Dev] == 0 || a.uidByDevice[c.Dev] == caller || c.inRoom(RoomRemoveMessage)
+// mayBeBetweenAccounts reports whether a call may come from the account caller and name the account other.
+func (a *accounts) mayBeBetweenAccounts(c *call, caller, other uint64) bool {
+	mayBeFromCaller := a.uidByDevice[c.Dev] == 0 || a.uidByDevice[c.Dev] == caller || c.isRoomOp(RoomRemoveMessage)
 	return mayBeFromCaller && (c.To == "" || a.names[other] == "" || a.names[other] == lowerASCII(c.To))
 }
 
@@ -202,12 +205,12 @@ func (a *accounts) mayBeErased(uid uint64, at int64) bool {
 
 // isFromUnknownDevice reports whether a call succeeded on a device that has not signed up or signed in.
 func (a *accounts) isFromUnknownDevice(c *call) bool {
-	needsAccount := c.Dev != Operator && !c.isPost() && c.Op != OpVoid
-	return needsAccount && c.ok() && a.deviceNames[c.Dev] == nil
+	needsAccount := c.Dev != Operator && !c.isIntegrationPost() && c.Op != OpVoid
+	return needsAccount && c.succeeded() && a.deviceNames[c.Dev] == nil
 }
 
-// mayHaveAssigned reports whether a call may have assigned the name to an account or a user group.
-func (a *accounts) mayHaveAssigned(name string) bool {
+// mayHaveAssignedName reports whether a call may have assigned the name to an account or a user group.
+func (a *accounts) mayHaveAssignedName(name string) bool {
 	return a.signUps[lowerASCII(name)] != nil || slices.ContainsFunc(a.groupNames, func(c *call) bool {
 		return lowerASCII(c.Name) == lowerASCII(name)
 	})
@@ -217,14 +220,14 @@ func (a *accounts) mayHaveAssigned(name string) bool {
 // returns "" if there is none.
 func (a *accounts) unrecordedAccount(c *call) string {
 	switch {
-	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveAssigned(c.Name):
+	case (c.signsUp() || c.namesUserGroup()) && c.answer.Code == "E_NAME_TAKEN" && !a.mayHaveAssignedName(c.Name):
 		return quote(c.Name)
-	case c.ok() && c.isAdmin(AdminRenameUserGroup, AdminDeleteUserGroup) && c.To != "" && !a.mayHaveAssigned(c.To):
+	case c.succeeded() && c.isAdminOp(AdminRenameUserGroup, AdminDeleteUserGroup) && c.To != "" && !a.mayHaveAssignedName(c.To):
 		return quote(c.To)
 	case a.isFromUnknownDevice(c):
 		return "the owner of device " + quote(c.Dev)
 	}
-	uids := []uint64{c.answer.UID, c.answer.direct().low, c.answer.direct().high}
+	uids := []uint64{c.answer.UID, c.answer.dmOfSend().lowUID, c.answer.dmOfSend().highUID}
 	for _, row := range c.answer.Rows {
 		uids = append(uids, row.author)
 	}

@@ -13,8 +13,8 @@ type seqRange struct{ first, last uint64 }
 type inbox struct {
 	lastEventNumber  uint64                // the highest event number
 	hasSkippedEvents bool                  // some events were skipped or replaced, or went to no recorded feed
-	delivered        map[object][]seqRange // each message that was pushed or named in a catch-up
-	member           map[object][]seqRange // for each room, the messages during which the feeds show a membership
+	deliveredRanges  map[object][]seqRange // each message that was pushed or named in a catch-up
+	membershipRanges map[object][]seqRange // for each room, the messages during which the feeds show a membership
 }
 
 // auditDelivery checks that every acknowledged message has reached the accounts that were listening when the history
@@ -27,7 +27,7 @@ func (k *checker) auditDelivery() {
 	reached := map[*feed]uint64{}
 	for p := range k.pushes {
 		if inboxes[p.uid] == nil {
-			inboxes[p.uid] = &inbox{delivered: map[object][]seqRange{}, member: map[object][]seqRange{}}
+			inboxes[p.uid] = &inbox{deliveredRanges: map[object][]seqRange{}, membershipRanges: map[object][]seqRange{}}
 		}
 		if int64(p.T) <= k.drainedAt {
 			inboxes[p.uid].add(p)
@@ -60,61 +60,62 @@ func (b *inbox) add(p push) {
 		return
 	}
 	b.lastEventNumber = p.N
-	spans := b.member[p.in]
+	spans := b.membershipRanges[p.in]
 	isMember := len(spans) > 0 && spans[len(spans)-1].last == math.MaxUint64
 	switch p.Kind {
 	case PushSkipped, PushUpgrade:
 		b.hasSkippedEvents = true
 	case PushJoined:
-		b.member[p.in] = append(spans, seqRange{p.Seq + 1, math.MaxUint64})
+		b.membershipRanges[p.in] = append(spans, seqRange{p.Seq + 1, math.MaxUint64})
 	case PushLeft:
 		if isMember {
 			spans[len(spans)-1].last = p.Seq
 		}
 	case PushRoomMessage, PushRoomCatchUp:
 		if !isMember { // a room's first members get no event for joining
-			b.member[p.in] = append(spans, seqRange{p.Seq, math.MaxUint64})
+			b.membershipRanges[p.in] = append(spans, seqRange{p.Seq, math.MaxUint64})
 		}
 		fallthrough
 	case PushMessage, PushCatchUp, PushErased, PushRoomErased:
-		got := b.delivered[p.in]
+		got := b.deliveredRanges[p.in]
 		if n := len(got); n > 0 && got[n-1].last+1 == p.Seq {
 			got[n-1].last = max(p.Seq, p.ToSeq)
 		} else {
-			b.delivered[p.in] = append(got, seqRange{p.Seq, max(p.Seq, p.ToSeq)})
+			b.deliveredRanges[p.in] = append(got, seqRange{p.Seq, max(p.Seq, p.ToSeq)})
 		}
 	}
 }
 
 // expectedDeliveries holds the acknowledged sends that feeds must deliver.
 type expectedDeliveries struct {
-	sends    map[object][]*entry // in order of sequence number
-	directs  map[uint64][]object // the DMs of each account
-	rooms    []object
-	blocks   map[uint64]bool // the accounts that may have blocked someone
-	expiring map[uint64]bool // the IDs of the rooms whose messages may expire; 0 stands for all conversations
+	sends          map[object][]*entry // in order of sequence number
+	dmsByAccount   map[uint64][]object // the DMs of each account
+	rooms          []object
+	mayHaveBlocked map[uint64]bool // the accounts that may have blocked someone
+	expiringRooms  map[uint64]bool // the IDs of the rooms whose messages may expire; 0 stands for all conversations
 }
 
 func (k *checker) findExpectedDeliveries() expectedDeliveries {
-	o := expectedDeliveries{sends: map[object][]*entry{}, directs: map[uint64][]object{}, blocks: map[uint64]bool{},
-		expiring: map[uint64]bool{}}
+	o := expectedDeliveries{sends: map[object][]*entry{}, dmsByAccount: map[uint64][]object{},
+		mayHaveBlocked: map[uint64]bool{},
+		expiringRooms:  map[uint64]bool{}}
 	for _, c := range k.calls {
-		if c.Op == OpBlock && !c.refused() {
-			o.blocks[k.uidByDevice[c.Dev]] = true
-		} else if c.expires && !c.refused() {
-			o.expiring[c.Room] = true
+		if c.Op == OpBlock && !c.isRejected() {
+			o.mayHaveBlocked[k.uidByDevice[c.Dev]] = true
+		} else if c.setsRetention && !c.isRejected() {
+			o.expiringRooms[c.Room] = true
 		}
 	}
 	for _, p := range k.all.list {
-		for _, number := range sortedKeys(p.acked) {
+		for _, number := range sortedKeys(p.ackedBySeq) {
 			if e := p.ackedSend(number); e != nil && e.to < k.drainedAt {
 				o.sends[p.object] = append(o.sends[p.object], e)
 			}
 		}
 		if p.isDirect() {
-			o.directs[p.low] = append(o.directs[p.low], p.object)
-			o.directs[p.high] = append(o.directs[p.high], p.object)
-		} else if p.room != 0 && !o.expiring[0] && !o.expiring[p.room] { // an expired message may miss its catch-up
+			o.dmsByAccount[p.lowUID] = append(o.dmsByAccount[p.lowUID], p.object)
+			o.dmsByAccount[p.highUID] = append(o.dmsByAccount[p.highUID], p.object)
+		} else if p.room != 0 && !o.expiringRooms[0] && !o.expiringRooms[p.room] { // an expired message may miss its catch-up
 			o.rooms = append(o.rooms, p.object)
 		}
 	}
@@ -123,18 +124,18 @@ func (k *checker) findExpectedDeliveries() expectedDeliveries {
 
 // firstMissing returns a send that an account's feeds should have delivered but have not, and its conversation.
 func (o expectedDeliveries) firstMissing(uid uint64, box *inbox) (*entry, object) {
-	for _, in := range o.directs[uid] {
-		for e := range undelivered(o.sends[in], seqRange{1, math.MaxUint64}, box.delivered[in]) {
+	for _, in := range o.dmsByAccount[uid] {
+		for e := range undelivered(o.sends[in], seqRange{1, math.MaxUint64}, box.deliveredRanges[in]) {
 			isOwn := e.messages[0].author == uid // only an account's own messages wait for a catch-up
-			mayBeBlocked := !isOwn && (o.blocks[uid] || o.blocks[0])
-			if !mayBeBlocked && (!isOwn || !o.expiring[0]) {
+			mayBeBlocked := !isOwn && (o.mayHaveBlocked[uid] || o.mayHaveBlocked[0])
+			if !mayBeBlocked && (!isOwn || !o.expiringRooms[0]) {
 				return e, in
 			}
 		}
 	}
 	for _, in := range o.rooms {
-		for _, span := range box.member[in] {
-			for e := range undelivered(o.sends[in], span, box.delivered[in]) {
+		for _, span := range box.membershipRanges[in] {
+			for e := range undelivered(o.sends[in], span, box.deliveredRanges[in]) {
 				return e, in
 			}
 		}

@@ -61,7 +61,7 @@ func (k *checker) auditPushedMessage(p push) bool {
 	sent := conversation.ackedSend(p.Seq)
 	switch {
 	case sent == nil:
-		return conversation == nil || p.Edited || conversation.acked[p.Seq] != nil
+		return conversation == nil || p.Edited || conversation.ackedBySeq[p.Seq] != nil
 	case p.Edited && p.Body == "": // an erased message may have lost its author too
 	case !shown.mayBeVersionOf(sent.messages[0]):
 		k.pushViolation(RuleFeed, p, sent, "message %d of %s is %s, but %s",
@@ -75,7 +75,8 @@ func (k *checker) auditPushedMessage(p push) bool {
 	return true
 }
 
-// auditUnacknowledged checks that something may have posted a pushed message that no response accounts for.
+// auditUnacknowledged checks a pushed message that no acknowledged send accounts for. Some other call must have been
+// able to post it.
 func (k *checker) auditUnacknowledged(p push, candidates []*entry) {
 	shown := p.message()
 	conversation := k.all.byObject[p.in]
@@ -106,7 +107,7 @@ type conversationText struct {
 	text string
 }
 
-// sendsOfTexts returns the sends of the pushes' texts, and the notices that may have been posted.
+// sendsOfTexts returns, by conversation and text, the calls that may have sent a pushed text or posted a notice.
 func (k *checker) sendsOfTexts(pushes []push) map[conversationText][]*entry {
 	sends := map[conversationText][]*entry{}
 	for _, p := range pushes {

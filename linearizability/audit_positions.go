@@ -8,12 +8,12 @@ import (
 // auditPositions checks that the log positions in responses agree with real time: a call never has a lower position than
 // one that returned before it started. It also checks that a command keeps its position when it is sent again.
 func (k *checker) auditPositions() {
-	byStart := slices.DeleteFunc(slices.Clone(k.calls), func(c *call) bool { return !c.ok() || c.answer.Pos == 0 })
+	byStart := slices.DeleteFunc(slices.Clone(k.calls), func(c *call) bool { return !c.succeeded() || c.answer.Pos == 0 })
 	byEnd := slices.Clone(byStart)
 	slices.SortStableFunc(byEnd, func(a, b *call) int { return cmp.Compare(a.to, b.to) })
 	var highest *call                // among the calls that have returned
-	previous := map[uint64]*call{}   // of each process, whose own calls are ordered whatever the clock skew
-	commands := map[string][]*call{} // of each device, in the order of their numbers
+	previous := map[uint64]*call{}   // the last call of each process, which clock skew can't reorder
+	commands := map[string][]*call{} // the commands of each device, sorted by number
 	for _, c := range byStart {
 		for ; len(byEnd) > 0 && byEnd[0].to < c.from; byEnd = byEnd[1:] {
 			if highest == nil || byEnd[0].answer.Pos > highest.answer.Pos {
@@ -33,7 +33,7 @@ func (k *checker) auditPositions() {
 			k.violation(RulePositions, []*call{c, first}, "command %d of %s took effect at both %d (call %d) and %d (call %d)",
 				c.Dseq, k.describeCaller(c), first.answer.Pos, first.ID, c.answer.Pos, c.ID)
 		}
-		if !isRetry && c.Dseq != 0 && c.Dev != Operator && !c.isPost() {
+		if !isRetry && c.Dseq != 0 && c.Dev != Operator && !c.isIntegrationPost() {
 			commands[c.Dev] = slices.Insert(sent, i, c)
 		}
 		previous[c.P] = c

@@ -11,20 +11,21 @@ type membership struct{ room, uid uint64 }
 
 // privateRooms holds what the responses reveal about the members of private rooms and group DMs.
 type privateRooms struct {
-	created map[uint64]*call       // the call that created each private room, by ID
-	groups  map[uint64][]string    // the names of each group DM's members, by ID
-	entries map[membership][]*call // the calls that added an account
-	exits   map[membership][]*call // the calls that removed an account
-	invited map[string][]*call     // by name, the calls that may have added an account to any room
+	createCalls map[uint64]*call       // the call that created each private room, by ID
+	groups      map[uint64][]string    // the names of each group DM's members, by ID
+	joinCalls   map[membership][]*call // the calls that added an account
+	leaveCalls  map[membership][]*call // the calls that removed an account
+	inviteCalls map[string][]*call     // by name, the calls that may have added an account to any room
 
-	firstInvite, firstRoomInvite int64 // when the first invite was created, and the first that names rooms
+	firstInvite, firstRoomInvite int64 // when the first invite, and the first one with rooms, was created
 }
 
-// auditPrivacy checks that nobody reads or receives a DM or private room while the history proves them to be outside it.
+// auditPrivacy checks that no account reads or receives messages of a DM or private room while the history proves that
+// it is not a member.
 func (k *checker) auditPrivacy() {
 	rooms := k.findPrivateRooms()
 	for _, c := range k.calls {
-		if c.ok() && c.isPage() && len(c.answer.Rows) > 0 {
+		if c.succeeded() && c.isPageRead() && len(c.answer.Rows) > 0 {
 			in := k.objectOf(c)
 			uid := k.uidByDevice[c.Dev]
 			if v := k.verdictOnAccess(rooms, uid, in, c); v != Pass {
@@ -40,7 +41,7 @@ func (k *checker) auditPrivacy() {
 		}
 		v := k.verdictOnAccess(rooms, p.uid, p.in, during)
 		if v == Illegal && !k.hasAllClients && p.in.room != 0 && during.sharedCallFields == nil {
-			v = Unknown // no response need show the notice of an unrecorded invitation yet
+			v = Unknown // an unrecorded invitation's notice may not have been read yet
 		}
 		if v != Pass {
 			k.reportNonMemberRead(v, fmt.Sprintf("%s received event %d of feed %d from %s",
@@ -58,27 +59,28 @@ func (k *checker) reportNonMemberRead(v Verdict, what string, calls ...*call) {
 }
 
 func (k *checker) findPrivateRooms() *privateRooms {
-	r := &privateRooms{created: map[uint64]*call{}, groups: map[uint64][]string{}, entries: map[membership][]*call{},
-		exits: map[membership][]*call{}, invited: map[string][]*call{}, firstInvite: endOfTime, firstRoomInvite: endOfTime}
+	r := &privateRooms{createCalls: map[uint64]*call{}, groups: map[uint64][]string{}, joinCalls: map[membership][]*call{},
+		leaveCalls: map[membership][]*call{}, inviteCalls: map[string][]*call{},
+		firstInvite: endOfTime, firstRoomInvite: endOfTime}
 	for _, c := range k.calls {
 		member := membership{c.answer.Room, c.answer.UID}
 		switch {
-		case c.refused():
-		case c.inRoom(RoomCreatePrivate) && c.ok() && k.uidByDevice[c.Dev] != 0:
-			r.created[member.room] = c
+		case c.isRejected():
+		case c.isRoomOp(RoomCreatePrivate) && c.succeeded() && k.uidByDevice[c.Dev] != 0:
+			r.createCalls[member.room] = c
 			member.uid = k.uidByDevice[c.Dev]
-			r.entries[member] = append(r.entries[member], c)
-		case c.inRoom(RoomSend) && c.ok() && c.namesGroup() && len(k.deviceNames[c.Dev]) == 1:
+			r.joinCalls[member] = append(r.joinCalls[member], c)
+		case c.isRoomOp(RoomSend) && c.succeeded() && c.namesGroup() && len(k.deviceNames[c.Dev]) == 1:
 			r.groups[member.room] = append(strings.Split(lowerASCII(c.To), ","), k.deviceNames[c.Dev][0])
-		case c.inRoom(RoomInvite, RoomJoin) && c.ok():
-			r.entries[member] = append(r.entries[member], c)
-		case c.inRoom(RoomLeave, RoomRemove) && c.ok():
-			r.exits[member] = append(r.exits[member], c)
-		case c.inRoom(RoomInvite), c.isAdmin(AdminManageRoom):
-			r.invited[lowerASCII(c.Name)] = append(r.invited[lowerASCII(c.Name)], c)
-		case c.isAdmin(AdminInvite, AdminInviteGuest) && c.Body != "":
+		case c.isRoomOp(RoomInvite, RoomJoin) && c.succeeded():
+			r.joinCalls[member] = append(r.joinCalls[member], c)
+		case c.isRoomOp(RoomLeave, RoomRemove) && c.succeeded():
+			r.leaveCalls[member] = append(r.leaveCalls[member], c)
+		case c.isRoomOp(RoomInvite), c.isAdminOp(AdminManageRoom):
+			r.inviteCalls[lowerASCII(c.Name)] = append(r.inviteCalls[lowerASCII(c.Name)], c)
+		case c.isAdminOp(AdminInvite, AdminInviteGuest) && c.Body != "":
 			r.firstRoomInvite = min(r.firstRoomInvite, c.from)
-		case c.isAdmin(AdminInvite, AdminInviteGuest, AdminOther): // older recordings omit an invite's rooms
+		case c.isAdminOp(AdminInvite, AdminInviteGuest, AdminOther): // older recordings omit an invite's rooms
 			r.firstInvite = min(r.firstInvite, c.from)
 		}
 	}
@@ -96,12 +98,12 @@ func (k *checker) verdictOnAccess(r *privateRooms, uid uint64, in object, during
 		return Illegal
 	case r.groups[in.room] != nil && !slices.ContainsFunc(r.groups[in.room], isNamed):
 		return Illegal
-	case r.created[in.room] == nil:
+	case r.createCalls[in.room] == nil:
 		return Pass
 	}
 	member := membership{in.room, uid}
 	leftAt := int64(-1) // when the last removal started that was complete before the call
-	for _, exit := range r.exits[member] {
+	for _, exit := range r.leaveCalls[member] {
 		if exit.to < during.from {
 			leftAt = exit.from
 		}
@@ -109,11 +111,11 @@ func (k *checker) verdictOnAccess(r *privateRooms, uid uint64, in object, during
 	mayLast := func(entry *call) bool { return entry.from <= during.to && entry.to >= leftAt }
 	signedUpSince := func(invite int64) bool {
 		return slices.ContainsFunc(k.signUps[name], func(c *call) bool {
-			return c.to >= max(invite, r.created[in.room].from) && invite != endOfTime && mayLast(c)
+			return c.to >= max(invite, r.createCalls[in.room].from) && invite != endOfTime && mayLast(c)
 		})
 	}
 	switch {
-	case slices.ContainsFunc(r.entries[member], mayLast), slices.ContainsFunc(r.invited[name], mayLast),
+	case slices.ContainsFunc(r.joinCalls[member], mayLast), slices.ContainsFunc(r.inviteCalls[name], mayLast),
 		signedUpSince(r.firstRoomInvite):
 		return Pass
 	case signedUpSince(r.firstInvite), k.mayLackCallsIn(in):
@@ -126,6 +128,6 @@ func (k *checker) verdictOnAccess(r *privateRooms, uid uint64, in object, during
 // notice, which then has no recorded call.
 func (k *checker) mayLackCallsIn(room object) bool {
 	p := k.all.byObject[room]
-	hasUnrecorded := p == nil || p.filled > 0 || p.hasGaps()
+	hasUnrecorded := p == nil || p.filledSeqCount > 0 || p.hasGaps()
 	return !k.hasAllClients && (k.unrecordedAccountText != "" || hasUnrecorded)
 }

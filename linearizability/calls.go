@@ -29,13 +29,13 @@ type sharedCallFields struct {
 	Conv                   object
 	Erase, Repeats, Edited bool
 	isRead                 bool
-	expires                bool // the call sets a retention period
+	setsRetention          bool // the call sets a retention period
 }
 
 type response struct {
 	Pos, UID, Room, Seq, First, Last uint64
 	Code                             string
-	Conv                             *object    // of a send to a DM
+	Conv                             *object    // the DM that a send went to
 	Rows                             []*message // shared between the pages that show the same message
 }
 
@@ -44,23 +44,23 @@ func serverCall(id uint64, from, to int64) *call {
 	return &call{sharedCallFields: &sharedCallFields{Dev: Operator}, ID: id, from: from, to: to}
 }
 
-func (c *call) unknown() bool { return c.to == endOfTime }
-func (c *call) refused() bool { return c.answer.Code != "" }
-func (c *call) ok() bool      { return !c.unknown() && !c.refused() }
+func (c *call) hasNoResponse() bool { return c.to == endOfTime }
+func (c *call) isRejected() bool    { return c.answer.Code != "" }
+func (c *call) succeeded() bool     { return !c.hasNoResponse() && !c.isRejected() }
 
-func (c *call) isAdmin(kinds ...string) bool {
+func (c *call) isAdminOp(kinds ...string) bool {
 	return c.Op == OpAdmin && slices.Contains(kinds, c.Kind)
 }
 
-func (c *call) inRoom(kinds ...string) bool {
+func (c *call) isRoomOp(kinds ...string) bool {
 	return c.Op == OpRoom && slices.Contains(kinds, c.Kind)
 }
 
-func (c *call) isSend() bool { return c.Op == OpSend || c.inRoom(RoomSend) }
-func (c *call) isPost() bool { return strings.HasPrefix(c.Dev, TokenPrefix) }
+func (c *call) isSend() bool            { return c.Op == OpSend || c.isRoomOp(RoomSend) }
+func (c *call) isIntegrationPost() bool { return strings.HasPrefix(c.Dev, TokenPrefix) }
 
-func (c *call) isPage() bool {
-	return c.Op == OpHistory || c.inRoom(RoomMessages, RoomThread, RoomWithoutReplies)
+func (c *call) isPageRead() bool {
+	return c.Op == OpHistory || c.isRoomOp(RoomMessages, RoomThread, RoomWithoutReplies)
 }
 
 // recording is a history in the form that the checks read.
@@ -104,7 +104,8 @@ func readRecording(h *History) *recording {
 	}
 	r.stats.Operations = len(r.calls)
 	r.stats.Unknown = len(open)
-	r.calls = slices.DeleteFunc(r.calls, func(c *call) bool { return c.sharedCallFields == nil || (c.unknown() && c.isRead) })
+	r.calls = slices.DeleteFunc(r.calls,
+		func(c *call) bool { return c.sharedCallFields == nil || (c.hasNoResponse() && c.isRead) })
 	r.calls = mergeRetriedPosts(r.calls)
 	return r
 }
@@ -132,7 +133,7 @@ func (r *recording) addEvent(e *Event) {
 	}
 }
 
-// sharedValues converts events, and lets the results share equal values.
+// sharedValues converts events to calls and responses, and interns equal values to save memory.
 type sharedValues struct {
 	targets map[sharedCallFields]*sharedCallFields
 	directs map[object]*object
@@ -148,8 +149,8 @@ func shareValue[T comparable](values map[T]*T, v T) *T {
 
 func (s sharedValues) call(e *Event) *call {
 	t := sharedCallFields{Op: e.Op, Kind: e.Kind, Dev: e.Dev, Name: e.Name, To: e.To, Room: e.Room, UID: e.UID, Limit: e.Limit,
-		Conv: directObject(e.Conv...), Erase: e.Erase, Repeats: e.Repeats, Edited: e.Edited,
-		isRead: e.IsRead(), expires: e.Seconds != 0}
+		Conv: dmObject(e.Conv...), Erase: e.Erase, Repeats: e.Repeats, Edited: e.Edited,
+		isRead: e.IsRead(), setsRetention: e.Seconds != 0}
 	return &call{sharedCallFields: shareValue(s.targets, t), ID: e.ID, P: e.P, Dseq: e.Dseq, Seq: e.Seq, After: e.After,
 		Body: e.Body, from: int64(e.T), to: endOfTime}
 }
@@ -158,7 +159,7 @@ func (s sharedValues) response(e *Event) response {
 	a := response{Pos: e.Pos, UID: e.UID, Room: e.Room, Seq: e.Seq, First: e.First, Last: e.Last, Code: e.Code,
 		Rows: make([]*message, len(e.Rows))}
 	if len(e.Conv) > 0 {
-		a.Conv = shareValue(s.directs, directObject(e.Conv...))
+		a.Conv = shareValue(s.directs, dmObject(e.Conv...))
 	}
 	for i, row := range e.Rows {
 		key := [2]uint64{row.Seq, row.Pos}
@@ -171,10 +172,10 @@ func (s sharedValues) response(e *Event) response {
 	return a
 }
 
-// direct returns the DM that a send's response names, or the zero object.
-func (a *response) direct() object { return *cmp.Or(a.Conv, &object{}) }
+// dmOfSend returns the DM that a send's response names, or the zero object.
+func (a *response) dmOfSend() object { return *cmp.Or(a.Conv, &object{}) }
 
-// commandID is what makes a command the same, however often it is sent.
+// commandID identifies a command across its retries.
 type commandID struct {
 	device string
 	number uint64
@@ -186,11 +187,11 @@ type commandID struct {
 func mergeRetriedPosts(calls []*call) []*call {
 	firsts := map[commandID]*call{}
 	return slices.DeleteFunc(calls, func(c *call) bool {
-		if !c.isPost() || c.refused() {
+		if !c.isIntegrationPost() || c.isRejected() {
 			return false
 		}
 		switch first := firsts[commandID{c.Dev, c.Dseq}]; {
-		case first == nil, first.ok() && c.ok() && first.answer.Seq != c.answer.Seq:
+		case first == nil, first.succeeded() && c.succeeded() && first.answer.Seq != c.answer.Seq:
 			firsts[commandID{c.Dev, c.Dseq}] = c
 			return false
 		case c.to < first.to:

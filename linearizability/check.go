@@ -54,7 +54,7 @@ func Check(h *History, o Options) Report {
 	if !k.hasEndEvent {
 		r.add(Unknown, RuleEnd, "the recording has no end, or lacks lines, so it cannot pass")
 	}
-	if r.Counts.Checked+r.Counts.Unknown == 0 && !slices.ContainsFunc(k.calls, (*call).ok) {
+	if r.Counts.Checked+r.Counts.Unknown == 0 && !slices.ContainsFunc(k.calls, (*call).succeeded) {
 		r.add(Unknown, RuleVacuous, "no call has a response that can be checked")
 	}
 	return *r
@@ -70,7 +70,7 @@ func newChecker(h *History, o Options) *checker {
 	k.report = Report{Findings: []Finding{}, Stats: rec.stats, picture: visualisation{describer: k.describer, faults: rec.faults}}
 	for _, c := range rec.calls {
 		people.assignToPartition(c, k.all)
-		c.count(&k.report.Counts.Sends, &k.report.Counts.Pages)
+		c.addToCounts(&k.report.Counts.Sends, &k.report.Counts.Pages)
 		if k.unrecordedAccountText == "" && !rec.hasAllClients {
 			k.unrecordedAccountText = people.unrecordedAccount(c)
 		}
@@ -85,27 +85,28 @@ const joinHint = "Record every client from the start, and pass all recordings to
 func (k *checker) checkObject(p *partition) {
 	s := k.search(p)
 	if s.result == porcupine.Illegal && !k.hasAllClients && p.addUnrecorded(anyMessage) {
-		// A client may be missing. That explains messages that nobody recorded, but no other conflict.
+		// An unrecorded client may explain messages without a call, but no other conflict, so search again.
 		s = k.search(p)
 		if s.result == porcupine.Ok {
-			k.addUndecided(p, RulePart, "it has messages or edits that this history does not explain. "+joinHint)
+			k.reportUndecidedObject(p, RulePart, "it has messages or edits that this history does not explain. "+joinHint)
 			return
 		}
 	}
 	switch {
 	case s.result == porcupine.Unknown:
-		k.addUndecided(p, RuleBudget, "the search gave up. Try a higher budget")
+		k.reportUndecidedObject(p, RuleBudget, "the search gave up. Try a higher budget")
 	case s.result == porcupine.Illegal && k.unrecordedAccountText != "":
-		k.addUndecided(p, RulePart, "no order fits, but "+k.unrecordedAccountText+" has not signed up in this history. "+joinHint)
+		k.reportUndecidedObject(p, RulePart,
+			"no order fits, but "+k.unrecordedAccountText+" has not signed up in this history. "+joinHint)
 	case s.result == porcupine.Illegal:
-		k.addDecided(p, s)
+		k.countDecidedObject(p, s)
 		text, calls := k.explain(s)
 		k.report.add(Illegal, RuleSearch, text, calls...)
 	default:
-		k.addDecided(p, s)
-		if p.unrecorded > 0 {
+		k.countDecidedObject(p, s)
+		if p.unrecordedCount > 0 {
 			k.report.add(Pass, RuleUnrecorded, fmt.Sprintf("%s: the text of %d of its messages was not checked, "+
-				"because the servers or an integration may have written it", k.objectName(p.object), p.unrecorded))
+				"because the servers or an integration may have written it", k.objectName(p.object), p.unrecordedCount))
 		}
 	}
 }
@@ -116,16 +117,16 @@ func (k *checker) search(p *partition) *search {
 	return s
 }
 
-func (k *checker) addDecided(p *partition, s *search) {
+func (k *checker) countDecidedObject(p *partition, s *search) {
 	counts := &k.report.Counts
 	k.report.picture.add(s)
 	for c := range p.answeredCalls {
 		counts.Checked++
-		c.count(&counts.SendsChecked, &counts.PagesChecked)
+		c.addToCounts(&counts.SendsChecked, &counts.PagesChecked)
 	}
 }
 
-func (k *checker) addUndecided(p *partition, rule, why string) {
+func (k *checker) reportUndecidedObject(p *partition, rule, why string) {
 	for range p.answeredCalls {
 		k.report.Counts.Unknown++
 	}
@@ -147,11 +148,11 @@ func (k *checker) violation(rule string, calls []*call, format string, args ...a
 	k.report.add(Illegal, rule, fmt.Sprintf(format, args...), calls...)
 }
 
-func (c *call) count(sends, pages *int) {
+func (c *call) addToCounts(sends, pages *int) {
 	switch {
-	case c.ok() && c.isSend():
+	case c.succeeded() && c.isSend():
 		*sends++
-	case c.ok() && c.isPage():
+	case c.succeeded() && c.isPageRead():
 		*pages++
 	}
 }

@@ -13,7 +13,7 @@ type conversations struct {
 	*accounts
 	byID            map[uint64]object
 	publicRooms     map[uint64]bool       // rooms whose members can read the whole history
-	importPairs     map[uint64]object     // the members of an imported DM, by ID
+	importedDMs     map[uint64]object     // the members of an imported DM, by ID
 	imported        map[uint64][]*message // the messages imported so far, by ID
 	finishedImports map[uint64]bool       // IDs of finished imports, whose later commands are retries
 	pageSize        uint64                // the smallest size to which a server may truncate a page
@@ -32,11 +32,11 @@ type conversations struct {
 	fixedNames map[uint64]string // by ID: the name of each room that was definitely never renamed
 }
 
-func directObject(uids ...uint64) object {
+func dmObject(uids ...uint64) object {
 	if len(uids) == 0 || slices.Contains(uids, 0) {
 		return object{}
 	}
-	return object{low: slices.Min(uids), high: slices.Max(uids)}
+	return object{lowUID: slices.Min(uids), highUID: slices.Max(uids)}
 }
 
 func (c *call) namesGroup() bool { return !strings.HasPrefix(c.To, "#") && strings.Contains(c.To, ",") }
@@ -44,16 +44,16 @@ func (c *call) namesRoom() bool  { return strings.HasPrefix(c.To, "#") || c.name
 
 func findConversations(calls []*call, a *accounts) *conversations {
 	v := &conversations{accounts: a, byID: map[uint64]object{}, publicRooms: map[uint64]bool{},
-		importPairs: map[uint64]object{}, roomNames: map[uint64]string{},
+		importedDMs: map[uint64]object{}, roomNames: map[uint64]string{},
 		imported: map[uint64][]*message{}, finishedImports: map[uint64]bool{}, pageSize: 50, roomsByName: map[string][]uint64{}}
 	for _, c := range calls {
-		if size, is := strings.CutPrefix(c.Name, "page-messages="); is && c.isAdmin(AdminSet) && !c.refused() {
+		if size, is := strings.CutPrefix(c.Name, "page-messages="); is && c.isAdminOp(AdminSet) && !c.isRejected() {
 			n, _ := strconv.ParseUint(size, 10, 64) // 0 on error, which accepts pages of any size
 			v.pageSize = min(v.pageSize, n)
 		}
 		v.hasUnknownEffects = v.hasUnknownEffects || c.mayHaveUnknownEffects()
 		v.mayEraseTexts = v.mayEraseTexts || c.mayEraseTexts()
-		if c.ok() {
+		if c.succeeded() {
 			v.learnID(c)
 		}
 	}
@@ -66,7 +66,8 @@ func findConversations(calls []*call, a *accounts) *conversations {
 	return v
 }
 
-// learnIDsFromTexts identifies the DM that a page has read by ID, if it shows a text that was sent only once.
+// learnIDsFromTexts determines which DM a conversation ID refers to, if a page that was read by that ID shows a text
+// that was sent only once.
 func (v *conversations) learnIDsFromTexts(calls []*call) {
 	isUnidentified := func(c *call) bool {
 		return len(c.answer.Rows) > 0 && c.answer.Room != 0 && v.byID[c.answer.Room] == object{}
@@ -76,7 +77,7 @@ func (v *conversations) learnIDsFromTexts(calls []*call) {
 	}
 	onlySend := map[string]*call{} // nil if the text was sent more than once
 	for _, c := range calls {
-		if _, isRepeated := onlySend[c.Body]; c.isSend() && !c.refused() {
+		if _, isRepeated := onlySend[c.Body]; c.isSend() && !c.isRejected() {
 			onlySend[c.Body] = c
 			if isRepeated {
 				onlySend[c.Body] = nil
@@ -86,7 +87,7 @@ func (v *conversations) learnIDsFromTexts(calls []*call) {
 	for _, c := range calls {
 		for _, m := range c.answer.Rows {
 			if s := onlySend[m.text]; s != nil && !m.edited && s.answer.Seq == m.seq {
-				v.recordConversationID(c.answer.Room, s.answer.direct())
+				v.recordConversationID(c.answer.Room, s.answer.dmOfSend())
 			}
 		}
 	}
@@ -100,10 +101,10 @@ func (v *conversations) learnID(c *call) {
 		}
 	}
 	switch id := c.answer.Room; {
-	case c.isAdmin(AdminImportBegin, AdminImportPrivate):
-		v.importPairs[id] = c.Conv
-	case c.finishesImport() && c.To == "" && v.importPairs[c.Room].isDirect():
-		v.recordConversationID(c.Room, v.importPairs[c.Room])
+	case c.isAdminOp(AdminImportBegin, AdminImportPrivate):
+		v.importedDMs[id] = c.Conv
+	case c.finishesImport() && c.To == "" && v.importedDMs[c.Room].isDirect():
+		v.recordConversationID(c.Room, v.importedDMs[c.Room])
 	case c.finishesImport():
 		v.recordConversationID(c.Room, object{room: c.Room})
 	case c.Op != OpRoom, c.To == "", lowerASCII(c.To) == "#parley":
@@ -111,8 +112,8 @@ func (v *conversations) learnID(c *call) {
 		// messages that are not recorded.
 	case c.namesRoom():
 		v.recordConversationID(id, object{room: id})
-		v.publicRooms[id] = v.publicRooms[id] || c.inRoom(RoomCreate)
-		if c.inRoom(RoomCreate, RoomCreatePrivate) && id != 0 {
+		v.publicRooms[id] = v.publicRooms[id] || c.isRoomOp(RoomCreate)
+		if c.isRoomOp(RoomCreate, RoomCreatePrivate) && id != 0 {
 			v.roomNames[id] = strings.Trim(quote(c.To), `"`)
 		}
 	default:
@@ -121,7 +122,7 @@ func (v *conversations) learnID(c *call) {
 }
 
 func (c *call) finishesImport() bool {
-	return c.isAdmin(AdminImportFinish, AdminImportArchived)
+	return c.isAdminOp(AdminImportFinish, AdminImportArchived)
 }
 
 func (v *conversations) recordConversationID(id uint64, o object) {
@@ -134,24 +135,25 @@ func (v *conversations) recordConversationID(id uint64, o object) {
 func (v *conversations) objectOf(c *call) object {
 	switch known := v.byID[cmp.Or(c.answer.Room, c.Room)]; {
 	case c.Op == OpSend:
-		return c.answer.direct()
+		return c.answer.dmOfSend()
 	case c.Op == OpHistory:
 		return c.Conv
-	case known == object{} && c.ok() && c.To != "" && !c.namesRoom():
-		return directObject(v.uidByDevice[c.Dev], v.partnerUID(c))
+	case known == object{} && c.succeeded() && c.To != "" && !c.namesRoom():
+		return dmObject(v.uidByDevice[c.Dev], v.partnerUID(c))
 	default:
 		return known
 	}
 }
 
-// mayBeIn reports whether a command whose conversation is unknown may have changed the given conversation.
-func (v *conversations) mayBeIn(c *call, k kind, o object) bool {
+// mayAffectConversation reports whether a command whose conversation is unknown may have changed the given conversation.
+func (v *conversations) mayAffectConversation(c *call, k kind, o object) bool {
 	if o.room != 0 {
 		mayNameRoom := c.Op == OpRoom && c.Room == 0 && (c.To == "" || c.namesRoom())
-		return mayNameRoom && c.unknown() && !v.namesOtherRoom(c, o)
+		return mayNameRoom && c.hasNoResponse() && !v.namesOtherRoom(c, o)
 	}
 	mayBeDirect := c.Op == OpSend || (k == edit && !c.namesRoom())
-	return o.low != 0 && mayBeDirect && (v.mayBeBetween(c, o.low, o.high) || v.mayBeBetween(c, o.high, o.low))
+	return o.lowUID != 0 && mayBeDirect &&
+		(v.mayBeBetweenAccounts(c, o.lowUID, o.highUID) || v.mayBeBetweenAccounts(c, o.highUID, o.lowUID))
 }
 
 // assign adds each call to the partition of its conversation. A command whose conversation is unknown is added as an
@@ -163,13 +165,13 @@ func (v *conversations) assign(r *recording, all *partitions) {
 		switch o := v.objectOf(c); {
 		case !modelled:
 		case o != object{}:
-			all.of(o).add(c, op, c.unknown() || c.mayWriteNotice())
+			all.of(o).add(c, op, c.hasNoResponse() || c.mayWriteNotice())
 		case op.kind != read:
 			unplaced = append(unplaced, entry{call: c, operation: op})
 		}
 	}
 	v.wasSent = v.sentTexts(r)
-	v.assignUnlocated(unplaced, all)
+	v.assignCallsWithUnknownConversation(unplaced, all)
 	v.assignScheduledCalls(all)
 	for _, p := range all.list {
 		if p.name != "" {
@@ -179,17 +181,17 @@ func (v *conversations) assign(r *recording, all *partitions) {
 		if !r.hasAllClients { // real clients cannot record what integrations do over HTTP
 			p.mayRepeat = v.integrations
 		}
-		p.trustEdits(func(page *entry, m *message) bool { return m.text == "" && v.mayBeErased(m.author, page.to) })
+		p.acceptAnyEditedText(func(page *entry, m *message) bool { return m.text == "" && v.mayBeErased(m.author, page.to) })
 		p.addUnrecorded(v.unrecordedFilterFor(p.object))
 		v.assignDeliveries(p)
 	}
 }
 
-func (v *conversations) assignUnlocated(unplaced []entry, all *partitions) {
+func (v *conversations) assignCallsWithUnknownConversation(unplaced []entry, all *partitions) {
 	byCaller := map[uint64][]entry{} // 0 stands for any account
 	for _, e := range unplaced {
 		caller := v.uidByDevice[e.call.Dev]
-		if e.call.inRoom(RoomRemoveMessage) {
+		if e.call.isRoomOp(RoomRemoveMessage) {
 			caller = 0
 		}
 		byCaller[caller] = append(byCaller[caller], e)
@@ -200,12 +202,12 @@ func (v *conversations) assignUnlocated(unplaced []entry, all *partitions) {
 		case p.room != 0:
 			candidates = unplaced
 		case p.isSelfDM():
-			candidates = slices.Concat(byCaller[0], byCaller[p.low])
+			candidates = slices.Concat(byCaller[0], byCaller[p.lowUID])
 		case p.isDirect():
-			candidates = slices.Concat(byCaller[0], byCaller[p.low], byCaller[p.high])
+			candidates = slices.Concat(byCaller[0], byCaller[p.lowUID], byCaller[p.highUID])
 		}
 		for _, e := range candidates {
-			if v.mayBeIn(e.call, e.kind, p.object) {
+			if v.mayAffectConversation(e.call, e.kind, p.object) {
 				p.add(e.call, e.operation, true)
 			}
 		}
@@ -215,7 +217,7 @@ func (v *conversations) assignUnlocated(unplaced []entry, all *partitions) {
 // mayWriteNotice reports whether the command posts a notice when it changes something. Its response does not show
 // whether it did.
 func (c *call) mayWriteNotice() bool {
-	return c.inRoom(RoomRename, RoomUnarchive, RoomShare, RoomHide,
+	return c.isRoomOp(RoomRename, RoomUnarchive, RoomShare, RoomHide,
 		RoomOwnersOnly, RoomAllWrite)
 }
 
@@ -223,27 +225,27 @@ func (c *call) mayWriteNotice() bool {
 func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	posted := func(number uint64, isNotice bool) operation {
 		m := &message{author: v.uidByDevice[c.Dev], text: c.Body, anyText: isNotice}
-		return operation{kind: send, seq: number, messages: []*message{m}, unanswered: c.unknown()}
+		return operation{kind: send, seq: number, messages: []*message{m}, unanswered: c.hasNoResponse()}
 	}
 	imported := func() *message { return &message{author: c.UID, text: c.Body, edited: c.Edited || c.Body == ""} }
 	switch {
-	case c.refused():
+	case c.isRejected():
 	case c.isSend():
 		return posted(c.answer.Seq, false), true
-	case c.inRoom(RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomCreateHook),
+	case c.isRoomOp(RoomCreate, RoomCreatePrivate, RoomTopic, RoomArchive, RoomCreateHook),
 		c.mayWriteNotice():
 		return posted(c.answer.Seq, true), true
-	case c.inRoom(RoomInvite, RoomRemove, RoomLeave, RoomJoin):
-		return posted(c.answer.Last, true), (c.unknown() && c.Kind != RoomJoin) || c.answer.Last != 0
-	case c.inRoom(RoomEdit, RoomUnsend, RoomRemoveMessage), c.isAdmin(AdminImportEdit):
+	case c.isRoomOp(RoomInvite, RoomRemove, RoomLeave, RoomJoin):
+		return posted(c.answer.Last, true), (c.hasNoResponse() && c.Kind != RoomJoin) || c.answer.Last != 0
+	case c.isRoomOp(RoomEdit, RoomUnsend, RoomRemoveMessage), c.isAdminOp(AdminImportEdit):
 		return operation{kind: edit, seq: c.Seq, messages: []*message{{text: c.Body}}}, true
-	case c.isPage():
-		return v.page(c), !c.isDeniedPage()
-	case c.inRoom(RoomSummary):
-		return operation{kind: read, seq: c.answer.Last, filtered: true}, true
-	case c.isAdmin(AdminImportMessage, AdminImportNotice) && c.Seq == uint64(len(v.imported[c.Room]))+1:
+	case c.isPageRead():
+		return v.pageReadOperation(c), !c.mayBeDeniedPageRead()
+	case c.isRoomOp(RoomSummary):
+		return operation{kind: read, seq: c.answer.Last, isFilteredPage: true}, true
+	case c.isAdminOp(AdminImportMessage, AdminImportNotice) && c.Seq == uint64(len(v.imported[c.Room]))+1:
 		v.imported[c.Room] = append(v.imported[c.Room], imported())
-	case c.isAdmin(AdminImportLate):
+	case c.isAdminOp(AdminImportLate):
 		return operation{kind: send, seq: c.Seq, messages: []*message{imported()}}, true
 	case c.finishesImport() && !v.finishedImports[c.Room]: // all imported messages appear in one step
 		messages := v.imported[c.Room]
@@ -253,15 +255,15 @@ func (v *conversations) operation(c *call) (op operation, modelled bool) {
 	return operation{}, false
 }
 
-// isDeniedPage reports whether a page may represent a rejection. A user who requests a conversation by ID without
+// mayBeDeniedPageRead reports whether a page may represent a rejection. A user who requests a conversation by ID without
 // access to it gets an empty page.
-func (c *call) isDeniedPage() bool {
+func (c *call) mayBeDeniedPageRead() bool {
 	return c.Room != 0 && c.answer.Last == 0 && len(c.answer.Rows) == 0
 }
 
-func (v *conversations) page(c *call) operation {
+func (v *conversations) pageReadOperation(c *call) operation {
 	a := &c.answer
-	op := operation{kind: read, seq: a.Last, filtered: c.inRoom(RoomThread, RoomWithoutReplies),
+	op := operation{kind: read, seq: a.Last, isFilteredPage: c.isRoomOp(RoomThread, RoomWithoutReplies),
 		after: max(c.After+1, a.First) - 1, limit: max(1, min(c.Limit, v.pageSize)),
 		messages: a.Rows}
 	// Older servers don't report where a new member's visible history starts.

@@ -11,13 +11,13 @@ import (
 // contradicts.
 func (pc *segment) conflict() (*entry, state) {
 	at := pc.deepest
-	left := slices.DeleteFunc(pc.unordered(at), func(e *entry) bool { return e.optional })
+	left := slices.DeleteFunc(pc.unorderedEntries(at), func(e *entry) bool { return e.optional })
 	if len(left) == 0 { // the budget ran out
 		return &entry{call: serverCall(0, 0, 0)}, at.state
 	}
 	first := slices.MinFunc(left, func(a, b *entry) int { return cmp.Compare(a.call.to, b.call.to) })
 	for _, e := range left { // other operations may only be waiting for a page that is wrong
-		if e.kind == read && e.seq == at.count && e.from <= first.to && !at.shows(&e.operation) {
+		if e.kind == read && e.seq == at.messageCount && e.from <= first.to && !at.matchesPage(&e.operation) {
 			return e, at.state
 		}
 	}
@@ -33,14 +33,14 @@ func (pc *segment) conflict() (*entry, state) {
 // firstDifference returns the first message in a page that differs from the state, or nil.
 func (s state) firstDifference(page *entry) *message {
 	for _, m := range page.page() {
-		if page.seq >= s.count && m.seq <= s.count && !m.matches(s.messages.at(m.seq)) {
+		if page.seq >= s.messageCount && m.seq <= s.messageCount && !m.matches(s.messages.at(m.seq)) {
 			return m
 		}
 	}
 	return nil
 }
 
-// disputedSeq returns the sequence number of the message that the culprit disagrees about.
+// disputedSeq returns the sequence number of the message on which the failing operation contradicts the model.
 func (pc *segment) disputedSeq() uint64 {
 	e, s := pc.conflict()
 	if m := s.firstDifference(e); m != nil {
@@ -49,10 +49,10 @@ func (pc *segment) disputedSeq() uint64 {
 	if e.kind == edit {
 		return e.seq
 	}
-	return s.count
+	return s.messageCount
 }
 
-// conflictingOps returns the operations that the culprit of a failed search conflicts with.
+// conflictingOps returns the operations that conflict with the operation at which a search failed.
 func (s *search) conflictingOps() []*entry {
 	culprit, at := s.furthestFailure.conflict()
 	if s.partition.name != "" {
@@ -64,16 +64,16 @@ func (s *search) conflictingOps() []*entry {
 		return nil
 	}
 	number := s.furthestFailure.disputedSeq()
-	list := []*entry{s.partition.acked[number]}
+	list := []*entry{s.partition.ackedBySeq[number]}
 	if want := at.messages.at(number); want.edited {
 		for _, e := range s.partition.entries {
-			if e.kind == edit && editOf(e) == (editedRow{number, want.text}) && e.from <= culprit.to {
+			if e.kind == edit && editedRowOf(e) == (editedRow{number, want.text}) && e.from <= culprit.to {
 				list[0] = e
 			}
 		}
 	}
-	if culprit.kind != edit && culprit.seq > at.count && at.firstDifference(culprit) == nil {
-		list = append(list, s.partition.acked[at.count+1])
+	if culprit.kind != edit && culprit.seq > at.messageCount && at.firstDifference(culprit) == nil {
+		list = append(list, s.partition.ackedBySeq[at.messageCount+1])
 	}
 	return slices.DeleteFunc(list, func(e *entry) bool { return e == nil || e.call == culprit.call || e.call.Op == "" })
 }
@@ -91,7 +91,7 @@ func (n describer) explain(s *search) (string, []*call) {
 	if m := at.firstDifference(e); m != nil {
 		expected = fmt.Sprintf("message %d is %s instead of %s",
 			m.seq, n.describeMessage(at.messages.at(m.seq)), n.describeMessage(m))
-	} else if e.kind == read && e.seq == at.count {
+	} else if e.kind == read && e.seq == at.messageCount {
 		expected += ", and the page skips or misplaces a message"
 	}
 	var text strings.Builder
@@ -106,14 +106,15 @@ func (n describer) explain(s *search) (string, []*call) {
 
 func (n describer) describeState(s state, isName bool) string {
 	switch {
-	case s.group:
+	case s.isHeldByGroup:
 		return "it belongs to a user group"
 	case s.holder == unknownHolder:
 		return "it is taken"
 	case s.holder != noHolder:
 		return "it belongs to " + n.describeAccount(s.holder)
-	case s.count > 0:
-		return fmt.Sprintf("the latest message is %s (message %d)", n.describeMessage(s.messages.at(s.count)), s.count)
+	case s.messageCount > 0:
+		return fmt.Sprintf("the latest message is %s (message %d)", n.describeMessage(s.messages.at(s.messageCount)),
+			s.messageCount)
 	case isName:
 		return "it is free"
 	}
@@ -146,7 +147,7 @@ func (n describer) objectName(o object) string {
 	case o.room != 0:
 		return fmt.Sprintf("room %d", o.room)
 	case o.isDirect():
-		return fmt.Sprintf("the conversation of %s and %s", n.describeAccount(o.low), n.describeAccount(o.high))
+		return fmt.Sprintf("the conversation of %s and %s", n.describeAccount(o.lowUID), n.describeAccount(o.highUID))
 	}
 	return "the name " + quote(n.shownName(o.name))
 }
@@ -178,9 +179,9 @@ func (n describer) describeCaller(c *call) string {
 		return n.shownName(names[0])
 	case c.Op == OpSignup || c.Op == OpLogin:
 		return n.shownName(lowerASCII(c.Name))
-	case c.isPost():
+	case c.isIntegrationPost():
 		return "an integration"
-	case c.Op == "" || c.inRoom(RoomDeliver):
+	case c.Op == "" || c.isRoomOp(RoomDeliver):
 		return "a server"
 	case c.Dev == Operator:
 		return "an operator"
@@ -228,9 +229,9 @@ func (n describer) describeNameAction(o *operation) string {
 		account = fmt.Sprintf("account %d", o.uid)
 	}
 	switch {
-	case o.group && (o.kind == signUp || o.kind == rename):
+	case o.isUserGroup && (o.kind == signUp || o.kind == rename):
 		return "gives the name to a user group"
-	case o.group:
+	case o.isUserGroup:
 		return "takes the name from a user group"
 	case o.kind == signUp:
 		return "creates " + account

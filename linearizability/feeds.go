@@ -16,11 +16,11 @@ func (k *checker) feedsOpenAtDrain() (list []*feed) {
 	heard := map[string]int64{}     // when each device last started a call that succeeded
 	signedOut := map[string]int64{} // when a call may last have signed out a device, by account name; "" stands for all
 	for _, c := range k.calls {
-		if c.refused() {
+		if c.isRejected() {
 			continue
 		}
 		at := c.from
-		if c.ok() {
+		if c.succeeded() {
 			heard[c.Dev] = c.from
 			at = c.to
 		}
@@ -61,7 +61,7 @@ func (k *checker) pushes(yield func(push) bool) {
 		if f == nil {
 			continue
 		}
-		p := push{Event: e, feed: f, uid: k.uidByDevice[f.device], in: directObject(e.Conv...)}
+		p := push{Event: e, feed: f, uid: k.uidByDevice[f.device], in: dmObject(e.Conv...)}
 		if e.Kind == PushEdit {
 			p.in = k.byID[e.Room]
 		} else if e.Room != 0 {

@@ -3,8 +3,8 @@ package linearizability
 // messageList is an immutable array of messages, indexed by sequence number. It is a trie whose versions share nodes, so
 // that a step of the model takes about the same time however long the conversation is.
 type messageList struct {
-	root   *messageNode
-	digits int // the depth of the trie
+	root  *messageNode
+	depth int // the depth of the trie
 }
 
 // digitBits is the number of bits of a sequence number that each level of the trie consumes.
@@ -18,11 +18,11 @@ var unknownMessage = &message{anyText: true}
 
 func digit(number uint64, level int) uint64 { return number >> (level * digitBits) % (1 << digitBits) }
 
-func (l messageList) canHold(number uint64) bool { return number>>(l.digits*digitBits) == 0 }
+func (l messageList) canHold(number uint64) bool { return number>>(l.depth*digitBits) == 0 }
 
 func (l messageList) at(number uint64) *message {
 	n := l.root
-	for level := l.digits - 1; n != nil && l.canHold(number); level-- {
+	for level := l.depth - 1; n != nil && l.canHold(number); level-- {
 		child := n[digit(number, level)]
 		if m, found := child.(*message); found {
 			return m
@@ -35,9 +35,9 @@ func (l messageList) at(number uint64) *message {
 // with returns a copy of the list in which m has the given sequence number, which must not be 0.
 func (l messageList) with(number uint64, m *message) messageList {
 	for !l.canHold(number) {
-		l = messageList{&messageNode{l.root}, l.digits + 1}
+		l = messageList{&messageNode{l.root}, l.depth + 1}
 	}
-	l.root = l.root.with(number, l.digits-1, m)
+	l.root = l.root.with(number, l.depth-1, m)
 	return l
 }
 
@@ -56,7 +56,7 @@ func (n *messageNode) with(number uint64, level int, m *message) *messageNode {
 }
 
 func (l messageList) equal(other messageList) bool {
-	return l.digits == other.digits && equalSlots(l.root, other.root)
+	return l.depth == other.depth && equalSlots(l.root, other.root)
 }
 
 func equalSlots(a, b any) bool {

@@ -43,11 +43,11 @@ type operation struct {
 
 	// A page must contain every message whose sequence number is greater than after, or at least limit of them.
 	// Filtered pages, such as a thread's, are exempt.
-	after, limit uint64
-	filtered     bool
+	after, limit   uint64
+	isFilteredPage bool
 
 	kind              kind
-	group             bool // uid is the ID of a user group, which reserves a name as an account does
+	isUserGroup       bool // uid is the ID of a user group, which reserves a name as an account does
 	unanswered        bool // the send got no response, so it may have any sequence number
 	setsTime, repeats bool
 }
@@ -68,12 +68,12 @@ const aboutPrefix = "Reminder about "
 // state is the state of one object. Porcupine backtracks to earlier states, so a step must not modify data that states
 // share.
 type state struct {
-	holder uint64 // owner of a name: a uid, noHolder or unknownHolder
-	group  bool   // the holder is a user group
+	holder        uint64 // owner of a name: a uid, noHolder or unknownHolder
+	isHeldByGroup bool   // the holder is a user group
 
-	count    uint64          // number of messages in a conversation
-	messages messageList     // with their current text
-	items    map[uint64]item // scheduled messages and reminders that still exist
+	messageCount uint64          // number of messages in a conversation
+	messages     messageList     // with their current text
+	items        map[uint64]item // scheduled messages and reminders that still exist
 }
 
 type item struct {
@@ -92,29 +92,30 @@ const (
 func (s state) step(o *operation) (bool, state) {
 	switch o.kind {
 	case signUp:
-		return s.holder == noHolder, state{holder: cmp.Or(o.uid, unknownHolder), group: o.group}
+		return s.holder == noHolder, state{holder: cmp.Or(o.uid, unknownHolder), isHeldByGroup: o.isUserGroup}
 	case rename:
-		return s.holder == noHolder || (s.group && s.isHeldBy(o.uid)),
-			state{holder: cmp.Or(o.uid, s.holder, unknownHolder), group: true}
+		return s.holder == noHolder || (s.isHeldByGroup && s.isHeldBy(o.uid)),
+			state{holder: cmp.Or(o.uid, s.holder, unknownHolder), isHeldByGroup: true}
 	case findTaken:
-		return s.isHeldBy(o.uid) && (o.uid == 0 || !s.group), state{holder: cmp.Or(o.uid, s.holder), group: s.group}
+		return s.isHeldBy(o.uid) && (o.uid == 0 || !s.isHeldByGroup),
+			state{holder: cmp.Or(o.uid, s.holder), isHeldByGroup: s.isHeldByGroup}
 	case findFree:
-		return s.holder == noHolder || s.group, s
+		return s.holder == noHolder || s.isHeldByGroup, s
 	case deleteAccount:
-		return s.isHeldBy(o.uid) && s.group == o.group, state{}
+		return s.isHeldBy(o.uid) && s.isHeldByGroup == o.isUserGroup, state{}
 	case eraseAccount:
-		if s.holder == o.uid && s.group == o.group {
+		if s.holder == o.uid && s.isHeldByGroup == o.isUserGroup {
 			return true, state{}
 		}
 		return true, s
 	case send:
 		return s.send(o)
 	case fill:
-		return s.fill(o)
+		return s.appendUnrecorded(o)
 	case edit:
 		return s.edit(o)
 	case read:
-		return s.shows(o), s
+		return s.matchesPage(o), s
 	}
 	return s.changeItem(o)
 }
@@ -125,22 +126,22 @@ func (s state) isHeldBy(uid uint64) bool {
 
 // send appends the messages, giving each the next sequence number.
 func (s state) send(o *operation) (bool, state) {
-	if !o.unanswered && o.seq != s.count+uint64(len(o.messages)) {
+	if !o.unanswered && o.seq != s.messageCount+uint64(len(o.messages)) {
 		return false, s
 	}
 	for _, m := range o.messages {
-		s.count++
-		s.messages = s.messages.with(s.count, m)
+		s.messageCount++
+		s.messages = s.messages.with(s.messageCount, m)
 	}
 	return true, s
 }
 
-// fill appends messages of which only those that a page shows are known.
-func (s state) fill(o *operation) (bool, state) {
-	if s.count != o.after {
+// appendUnrecorded appends messages of which only those that a page shows are known.
+func (s state) appendUnrecorded(o *operation) (bool, state) {
+	if s.messageCount != o.after {
 		return false, s
 	}
-	s.count = o.seq
+	s.messageCount = o.seq
 	for _, m := range o.messages {
 		s.messages = s.messages.with(m.seq, m)
 	}
@@ -150,7 +151,7 @@ func (s state) fill(o *operation) (bool, state) {
 // edit replaces the text of a message, which must exist and must not be deleted.
 func (s state) edit(o *operation) (bool, state) {
 	was := s.messages.at(o.seq)
-	if o.seq == 0 || o.seq > s.count || (was.edited && was.text == "") {
+	if o.seq == 0 || o.seq > s.messageCount || (was.edited && was.text == "") {
 		return false, s
 	}
 	s.messages = s.messages.with(o.seq, &message{author: was.author, text: o.messages[0].text, edited: true})
@@ -201,14 +202,14 @@ func (s state) changeItem(o *operation) (ok bool, _ state) {
 	return true, s
 }
 
-// shows reports whether a page contains only messages of this state, in order and with their current text.
-func (s state) shows(page *operation) bool {
-	if page.seq != s.count || (!page.filtered && !page.isComplete()) {
+// matchesPage reports whether a page contains only messages of this state, in order and with their current text.
+func (s state) matchesPage(page *operation) bool {
+	if page.seq != s.messageCount || (!page.isFilteredPage && !page.isComplete()) {
 		return false
 	}
 	previous := uint64(0)
 	for _, m := range page.messages {
-		if m.seq <= previous || m.seq > s.count || !m.matches(s.messages.at(m.seq)) {
+		if m.seq <= previous || m.seq > s.messageCount || !m.matches(s.messages.at(m.seq)) {
 			return false
 		}
 		previous = m.seq
@@ -250,6 +251,6 @@ func (m message) hasText(text string) bool {
 }
 
 func (s state) equal(t state) bool {
-	isSameName := s.holder == t.holder && s.group == t.group
-	return isSameName && s.count == t.count && s.messages.equal(t.messages) && maps.Equal(s.items, t.items)
+	isSameName := s.holder == t.holder && s.isHeldByGroup == t.isHeldByGroup
+	return isSameName && s.messageCount == t.messageCount && s.messages.equal(t.messages) && maps.Equal(s.items, t.items)
 }

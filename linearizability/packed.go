@@ -9,11 +9,11 @@ import (
 // non-zero fields, each as a code and a value. Values are varints, and strings are indexes into a table, because pages
 // and pushes repeat the same texts many times.
 type packedEvents struct {
-	count   int
-	data    []byte
-	onFeeds []int // where each Sub and Push event starts in data
-	strings []string
-	indexes map[string]uint64 // of strings; nil once the last event has been added
+	count            int
+	data             []byte
+	feedEventOffsets []int // where each Sub and Push event starts in data
+	strings          []string
+	indexes          map[string]uint64 // of strings; nil once the last event has been added
 }
 
 func newPackedEvents() *packedEvents { return &packedEvents{indexes: map[string]uint64{}} }
@@ -21,7 +21,7 @@ func newPackedEvents() *packedEvents { return &packedEvents{indexes: map[string]
 // add appends the fields of an event that its shape lists.
 func (p *packedEvents) add(e *Event, fields shape[Event]) {
 	if e.E == Sub || e.E == Push {
-		p.onFeeds = append(p.onFeeds, len(p.data))
+		p.feedEventOffsets = append(p.feedEventOffsets, len(p.data))
 	}
 	for _, f := range fields {
 		if at := f.at(e); !isZero(at) {
@@ -95,7 +95,7 @@ func (h *History) feedEvents(yield func(*Event) bool) {
 	if h.packed != nil {
 		e := new(Event)
 		p := *h.packed
-		for _, start := range p.onFeeds {
+		for _, start := range p.feedEventOffsets {
 			p.data = h.packed.data[start:]
 			p.takeEvent(e)
 			if !yield(e) {

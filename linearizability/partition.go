@@ -8,14 +8,14 @@ import (
 
 // object identifies a name, a room or group DM, or the DM between two accounts.
 type object struct {
-	name      string
-	room      uint64
-	low, high uint64
+	name            string
+	room            uint64
+	lowUID, highUID uint64
 }
 
-func (o object) isDirect() bool      { return o.low != 0 }
-func (o object) isSelfDM() bool      { return o.isDirect() && o.low == o.high }
-func (o object) has(uid uint64) bool { return uid == o.low || uid == o.high }
+func (o object) isDirect() bool      { return o.lowUID != 0 }
+func (o object) isSelfDM() bool      { return o.isDirect() && o.lowUID == o.highUID }
+func (o object) has(uid uint64) bool { return uid == o.lowUID || uid == o.highUID }
 
 // partition holds all operations on one object. A history is linearizable if the history of each object is (Herlihy and
 // Wing, theorem 1).
@@ -24,10 +24,10 @@ type partition struct {
 	entries []*entry
 
 	// The remaining fields summarise what the responses reveal about a conversation.
-	highestSeq uint64
-	acked      map[uint64]*entry // the operations that definitely posted a message, by its sequence number
-	filled     uint64            // how many sequence numbers belong to fill operations
-	unrecorded uint64            // filled, plus the edited messages whose text is trusted
+	highestSeq      uint64
+	ackedBySeq      map[uint64]*entry // the operations that definitely posted a message, by its sequence number
+	filledSeqCount  uint64            // how many sequence numbers belong to fill operations
+	unrecordedCount uint64            // filled, plus the edited messages whose text is trusted
 
 	// mayBeScheduled reports whether a message may be the delivery of a scheduled message or reminder.
 	mayBeScheduled func(*message) bool
@@ -55,7 +55,7 @@ type partitions struct {
 
 func (all *partitions) of(o object) *partition {
 	if all.byObject[o] == nil {
-		all.byObject[o] = &partition{object: o, acked: map[uint64]*entry{},
+		all.byObject[o] = &partition{object: o, ackedBySeq: map[uint64]*entry{},
 			mayBeScheduled: func(*message) bool { return false }}
 		all.list = append(all.list, all.byObject[o])
 	}
@@ -72,11 +72,11 @@ func (p *partition) add(c *call, op operation, optional bool) {
 	p.highestSeq = max(p.highestSeq, op.seq)
 	switch op.kind {
 	case deliver:
-		p.acked[op.seq] = cmp.Or(p.acked[op.seq], e)
+		p.ackedBySeq[op.seq] = cmp.Or(p.ackedBySeq[op.seq], e)
 	case send:
 		for i := range op.messages {
 			number := op.seq - uint64(i)
-			p.acked[number] = cmp.Or(p.acked[number], e)
+			p.ackedBySeq[number] = cmp.Or(p.ackedBySeq[number], e)
 		}
 	}
 }
@@ -91,18 +91,18 @@ func (p *partition) answeredCalls(yield func(*call) bool) {
 }
 
 // hasGaps reports whether the conversation has sequence numbers that no operation is known to have received.
-func (p *partition) hasGaps() bool { return uint64(len(p.acked))+p.filled < p.highestSeq }
+func (p *partition) hasGaps() bool { return uint64(len(p.ackedBySeq))+p.filledSeqCount < p.highestSeq }
 
-// shownGaps returns the messages that pages show although no operation is known to have posted them, by sequence number.
-// It prefers a page that has the original text.
-func (p *partition) shownGaps() map[uint64]*message {
+// unexplainedMessages returns the messages that pages show although no operation is known to have posted them, by
+// sequence number. It prefers a page that has the original text.
+func (p *partition) unexplainedMessages() map[uint64]*message {
 	shown := map[uint64]*message{}
 	if !p.hasGaps() {
 		return shown
 	}
 	for _, e := range p.entries {
 		for _, m := range e.page() {
-			if known := shown[m.seq]; p.acked[m.seq] == nil && (known == nil || known.edited) {
+			if known := shown[m.seq]; p.ackedBySeq[m.seq] == nil && (known == nil || known.edited) {
 				shown[m.seq] = m
 			}
 		}
@@ -130,8 +130,8 @@ func (e *entry) mayPost() bool { return e.optional && (e.kind == send || e.kind 
 
 // ackedSend returns the acknowledged send that received the sequence number, or nil. p may be nil.
 func (p *partition) ackedSend(number uint64) *entry {
-	if p != nil && p.acked[number] != nil && p.acked[number].call.isSend() {
-		return p.acked[number]
+	if p != nil && p.ackedBySeq[number] != nil && p.ackedBySeq[number].call.isSend() {
+		return p.ackedBySeq[number]
 	}
 	return nil
 }

@@ -12,16 +12,16 @@ import (
 // pruner holds what the search of one partition needs.
 type pruner struct {
 	*partition
-	entries []*entry // in order of start time, without the optional ones that no response needs
-	order   numberedOps
-	shown   map[uint64]*message // see partition.shownGaps
-	pages   map[uint64]int32    // the number of pages that block sends, by their last sequence number
+	entries            []*entry // in order of start time, without the optional ones that no response needs
+	order              numberedOps
+	unexplainedBySeq   map[uint64]*message // see partition.unexplainedMessages
+	blockingPagesBySeq map[uint64]int32    // the number of pages that block sends, by their last sequence number
 
-	// lastShown holds, for a text that an edit can replace but none can restore, the latest page that shows it.
-	lastShown map[textVersion]*entry
+	// lastPageByText holds, for a text that an edit can replace but none can restore, the latest page that shows it.
+	lastPageByText map[textVersion]*entry
 }
 
-// textVersion is one text of a message. The original text is not spelled out.
+// textVersion identifies one text that a message has had. The original text is identified without its contents.
 type textVersion struct {
 	editedRow
 	edited bool
@@ -40,18 +40,19 @@ type numberedOps []numberedOp
 // numberedOp is an operation whose response places it in the conversation.
 type numberedOp struct {
 	key           uint64 // sendKey or pageKey
-	latestCall    int64  // of this operation and all before it
+	latestCall    int64  // the latest start of this operation and all before it
 	firstResponse int64  // the earliest response to this operation or any after it
 }
 
 func sendKey(number uint64) uint64 { return 2 * number }
 func pageKey(last uint64) uint64   { return 2*last + 1 }
 
-// pageProgress counts the pages that have been ordered since the last message.
+// pageProgress counts the page reads that the search has ordered since the last message.
 type pageProgress struct{ pages, ranked int32 }
 
 func newPruner(p *partition) *pruner {
-	s := &pruner{partition: p, order: sortNumbered(p), shown: p.shownGaps(), pages: map[uint64]int32{}}
+	s := &pruner{partition: p, order: sortNumbered(p), unexplainedBySeq: p.unexplainedMessages(),
+		blockingPagesBySeq: map[uint64]int32{}}
 	editedRows := p.editedRows()
 	var unknownSends []*entry
 	for _, e := range p.entries {
@@ -60,7 +61,7 @@ func newPruner(p *partition) *pruner {
 			unknownSends = append(unknownSends, e)
 		case e.kind == fill:
 			s.entries = append(s.entries, s.withFixedSeq(e, e.after+1, e.seq))
-		case !e.optional || e.kind != edit || editedRows[editOf(e)]:
+		case !e.optional || e.kind != edit || editedRows[editedRowOf(e)]:
 			s.entries = append(s.entries, e)
 		}
 	}
@@ -69,7 +70,7 @@ func newPruner(p *partition) *pruner {
 		s.addUnknownSends(unknownSends)
 	}
 	slices.SortStableFunc(s.entries, byStart)
-	s.rankPages(s.findLastShown())
+	s.rankPages(s.findLastPages())
 	return s
 }
 
@@ -122,9 +123,9 @@ func (s *pruner) withFixedSeq(e *entry, first, last uint64) *entry {
 	return &pin
 }
 
-// mayFill reports whether an optional send may have posted the message with a sequence number.
-func (s *pruner) mayFill(e *entry, m *message, number uint64) bool {
-	shown := s.shown[number]
+// mayFillGap reports whether an optional send may have posted the message with a sequence number.
+func (s *pruner) mayFillGap(e *entry, m *message, number uint64) bool {
+	shown := s.unexplainedBySeq[number]
 	return (e.unanswered || e.seq == number) && (shown == nil || shown.mayBeVersionOf(m))
 }
 
@@ -148,7 +149,7 @@ func (s *pruner) addUnknownSends(sends []*entry) {
 		return
 	}
 	sends = slices.DeleteFunc(sends, func(e *entry) bool {
-		return !e.unanswered && (s.acked[e.seq] != nil || e.seq > s.highestSeq)
+		return !e.unanswered && (s.ackedBySeq[e.seq] != nil || e.seq > s.highestSeq)
 	})
 	gaps, sends := s.assignOnlyCandidates(s.firstGaps(len(sends)), sends)
 	if pins := s.assignEarliestSends(gaps, sends); pins != nil {
@@ -162,7 +163,7 @@ func (s *pruner) addUnknownSends(sends []*entry) {
 func (s *pruner) assignEarliestSends(gaps []uint64, sends []*entry) []*entry {
 	var selective, open []uint64
 	for _, gap := range gaps {
-		if slices.ContainsFunc(sends, func(e *entry) bool { return !s.mayFill(e, e.messages[0], gap) }) {
+		if slices.ContainsFunc(sends, func(e *entry) bool { return !s.mayFillGap(e, e.messages[0], gap) }) {
 			selective = append(selective, gap)
 		} else {
 			open = append(open, gap)
@@ -171,7 +172,7 @@ func (s *pruner) assignEarliestSends(gaps []uint64, sends []*entry) []*entry {
 	pins := []*entry{}
 	unused := slices.Clone(sends)
 	for _, gap := range slices.Concat(selective, open) {
-		fits := func(e *entry) bool { return s.mayFill(e, e.messages[0], gap) }
+		fits := func(e *entry) bool { return s.mayFillGap(e, e.messages[0], gap) }
 		first := slices.IndexFunc(sends, fits)
 		i := slices.IndexFunc(unused, fits)
 		switch soonest, _ := s.order.window(gap); {
@@ -197,7 +198,7 @@ func (p *partition) firstGaps(limit int) (gaps []uint64) {
 	for n := uint64(1); n <= p.highestSeq && len(gaps) < limit; n++ {
 		if end, isFilled := fillEnds[n]; isFilled {
 			n = end
-		} else if p.acked[n] == nil {
+		} else if p.ackedBySeq[n] == nil {
 			gaps = append(gaps, n)
 		}
 	}
@@ -218,7 +219,7 @@ func (s *pruner) assignOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, 
 	}
 	isPinned := map[*entry]bool{}
 	gaps = slices.DeleteFunc(gaps, func(gap uint64) bool {
-		shown := s.shown[gap]
+		shown := s.unexplainedBySeq[gap]
 		if shown == nil {
 			return false
 		}
@@ -227,7 +228,7 @@ func (s *pruner) assignOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, 
 			candidates = slices.Clone(sends)
 		}
 		candidates = slices.DeleteFunc(candidates, func(e *entry) bool {
-			return isPinned[e] || !s.mayFill(e, e.messages[0], gap)
+			return isPinned[e] || !s.mayFillGap(e, e.messages[0], gap)
 		})
 		if len(candidates) == 1 {
 			isPinned[candidates[0]] = true
@@ -238,17 +239,17 @@ func (s *pruner) assignOnlyCandidates(gaps []uint64, sends []*entry) ([]uint64, 
 	return gaps, slices.DeleteFunc(sends, func(e *entry) bool { return isPinned[e] })
 }
 
-// findLastShown sets lastShown, and returns the sequence numbers of the messages that are ever edited.
-func (s *pruner) findLastShown() (isEdited map[uint64]bool) {
+// findLastPages sets lastPageByText, and returns the sequence numbers of the messages that are ever edited.
+func (s *pruner) findLastPages() (isEdited map[uint64]bool) {
 	isEdited = map[uint64]bool{}
 	writers := map[editedRow]int{}
 	for _, e := range s.entries {
 		if e.kind == edit {
 			isEdited[e.seq] = true
-			writers[editOf(e)]++
+			writers[editedRowOf(e)]++
 		}
 	}
-	s.lastShown = map[textVersion]*entry{}
+	s.lastPageByText = map[textVersion]*entry{}
 	for _, e := range s.entries {
 		for _, m := range e.page() {
 			if !isEdited[m.seq] || m.anyText {
@@ -256,8 +257,8 @@ func (s *pruner) findLastShown() (isEdited map[uint64]bool) {
 			}
 			v := versionOf(m.seq, m)
 			canRecur := m.edited && (writers[v.editedRow] > 1 || s.importedAs(m))
-			if last := s.lastShown[v]; !canRecur && (last == nil || last.seq < e.seq) {
-				s.lastShown[v] = e
+			if last := s.lastPageByText[v]; !canRecur && (last == nil || last.seq < e.seq) {
+				s.lastPageByText[v] = e
 			}
 		}
 	}
@@ -266,29 +267,30 @@ func (s *pruner) findLastShown() (isEdited map[uint64]bool) {
 
 // pageBefore returns a later page that shows the text which an edit would replace, or nil.
 func (s *pruner) pageBefore(at *searchNode, e *entry) *entry {
-	page := s.lastShown[versionOf(e.seq, at.messages.at(e.seq))]
-	if page == nil || page.seq <= at.count {
+	page := s.lastPageByText[versionOf(e.seq, at.messages.at(e.seq))]
+	if page == nil || page.seq <= at.messageCount {
 		return nil
 	}
 	return page
 }
 
-// rankPages prepares two rules. A message waits for the pages that end just before it. Pages with the same last
-// message take effect in the order of their calls, unless they show a message that is ever edited.
+// rankPages prepares two pruning rules. First, a message is ordered only after the page reads that end just before it.
+// Second, page reads with the same last message are ordered by start time, unless they show a message that is ever
+// edited.
 func (s *pruner) rankPages(isEdited map[uint64]bool) {
 	ranked := map[uint64]int32{}
 	for _, e := range s.entries {
 		if e.kind != read {
 			continue
 		}
-		// A stale page blocks nothing, so that the search fails at that page rather than long before it.
+		// A stale page must not block sends, so that the search fails at that page rather than long before it.
 		_, deadline := s.order.window(e.seq + 1)
 		e.blocksSends = e.from <= deadline
 		e.rank = 0
 		if !e.blocksSends {
 			continue
 		}
-		s.pages[e.seq]++
+		s.blockingPagesBySeq[e.seq]++
 		if !slices.ContainsFunc(e.messages, func(m *message) bool { return isEdited[m.seq] }) {
 			ranked[e.seq]++
 			e.rank = ranked[e.seq]
@@ -296,25 +298,25 @@ func (s *pruner) rankPages(isEdited map[uint64]bool) {
 	}
 }
 
-// allow reports whether it is worth trying an entry at a position.
-func (s *pruner) allow(at *searchNode, e *entry) bool {
-	next := at.count + 1
+// isWorthTrying reports whether it is worth trying an entry at a position.
+func (s *pruner) isWorthTrying(at *searchNode, e *entry) bool {
+	next := at.messageCount + 1
 	switch {
 	case e.kind == read:
-		return e.seq == at.count && (e.rank == 0 || e.rank == at.ranked+1)
+		return e.seq == at.messageCount && (e.rank == 0 || e.rank == at.ranked+1)
 	case e.kind == edit:
 		return s.pageBefore(at, e) == nil
 	case e.kind != send && e.kind != deliver && e.kind != fill:
 		return true
 	case !e.optional:
-		return (e.kind == fill || len(e.messages) > 1 || e.seq == next) && at.pages == s.pages[at.count]
-	case next > s.highestSeq || s.acked[next] != nil || at.pages != s.pages[at.count]:
+		return (e.kind == fill || len(e.messages) > 1 || e.seq == next) && at.pages == s.blockingPagesBySeq[at.messageCount]
+	case next > s.highestSeq || s.ackedBySeq[next] != nil || at.pages != s.blockingPagesBySeq[at.messageCount]:
 		return false
 	case e.kind == deliver:
 		it, exists := at.items[e.item]
-		return exists && s.mayFill(e, it.message, next)
+		return exists && s.mayFillGap(e, it.message, next)
 	}
-	return s.mayFill(e, e.messages[0], next)
+	return s.mayFillGap(e, e.messages[0], next)
 }
 
 // after returns the progress once an entry has taken effect.

@@ -16,22 +16,22 @@ type scheduledItem struct {
 	*call
 	commands   []*call
 	partitions []*partition // the partitions that contain the item's calls
-	// delivered counts the deliveries that definitely happened although the history has no call for them.
-	delivered int
+	// certainDeliveries counts the deliveries that definitely happened although the history has no call for them.
+	certainDeliveries int
 }
 
-func (c *call) schedules() bool { return c.inRoom(RoomSchedule, RoomRemind, RoomRemindMe) }
-func (c *call) delivers() bool  { return c.inRoom(RoomSendNow, RoomDeliver) }
+func (c *call) createsScheduledItem() bool  { return c.isRoomOp(RoomSchedule, RoomRemind, RoomRemindMe) }
+func (c *call) deliversScheduledItem() bool { return c.isRoomOp(RoomSendNow, RoomDeliver) }
 func (c *call) changesText() bool {
-	return c.inRoom(RoomChangeText, RoomChangeBoth)
+	return c.isRoomOp(RoomChangeText, RoomChangeBoth)
 }
 
 func (c *call) changesTime() bool {
-	return c.inRoom(RoomChangeTime, RoomChangeBoth)
+	return c.isRoomOp(RoomChangeTime, RoomChangeBoth)
 }
 
-func (c *call) namesItem() bool {
-	return c.delivers() || c.changesText() || c.changesTime() || c.inRoom(RoomCancel, RoomPutOff, RoomDone)
+func (c *call) refersToScheduledItem() bool {
+	return c.deliversScheduledItem() || c.changesText() || c.changesTime() || c.isRoomOp(RoomCancel, RoomPutOff, RoomDone)
 }
 
 // findScheduled collects the scheduled messages and reminders, and the commands on each. A command whose ID appears in
@@ -41,23 +41,23 @@ func (v *conversations) findScheduled(calls []*call) {
 	var unanswered []*scheduledItem
 	for _, c := range calls {
 		switch it := (&scheduledItem{call: c}); {
-		case c.inRoom(RoomEndStatus) && c.ok():
+		case c.isRoomOp(RoomEndStatus) && c.succeeded():
 			byID[c.answer.Seq] = it
-		case c.schedules() && c.ok():
+		case c.createsScheduledItem() && c.succeeded():
 			byID[c.answer.Seq] = it
 			v.scheduledItems = append(v.scheduledItems, it)
-		case c.schedules() && c.unknown():
+		case c.createsScheduledItem() && c.hasNoResponse():
 			unanswered = append(unanswered, it)
 			v.scheduledItems = append(v.scheduledItems, it)
 		}
 	}
 	for _, c := range calls {
-		v.renamesUserGroups = v.renamesUserGroups || (c.isAdmin(AdminRenameUserGroup) && !c.refused())
-		if c.inRoom(RoomDeliver) {
+		v.renamesUserGroups = v.renamesUserGroups || (c.isAdminOp(AdminRenameUserGroup) && !c.isRejected())
+		if c.isRoomOp(RoomDeliver) {
 			v.recordsDeliveries = true
 			v.recordConversationID(c.answer.Room, cmp.Or(c.Conv, object{room: c.answer.Room}))
 		}
-		if !c.namesItem() || c.refused() {
+		if !c.refersToScheduledItem() || c.isRejected() {
 			continue
 		}
 		named := unanswered
@@ -67,7 +67,7 @@ func (v *conversations) findScheduled(calls []*call) {
 		}
 		for _, it := range named {
 			it.commands = append(it.commands, c)
-			if lowerASCII(it.To) == "#parley" && c.delivers() { // no other call may have named that room
+			if lowerASCII(it.To) == "#parley" && c.deliversScheduledItem() { // no other call may have named that room
 				v.roomsByName["#parley"] = append(v.roomsByName["#parley"], c.answer.Room)
 			}
 		}
@@ -78,14 +78,14 @@ func (v *conversations) findScheduled(calls []*call) {
 // in a response. It returns the zero object if the history does not reveal the conversation.
 func (v *conversations) targetConversation(it *scheduledItem, id uint64) object {
 	switch writer := v.uidByDevice[it.Dev]; {
-	case it.inRoom(RoomRemindMe):
-		return directObject(writer)
-	case lowerASCII(it.To) == "#parley" || it.unknown():
+	case it.isRoomOp(RoomRemindMe):
+		return dmObject(writer)
+	case lowerASCII(it.To) == "#parley" || it.hasNoResponse():
 		return object{}
 	case it.namesRoom():
 		return object{room: id}
 	default:
-		return directObject(writer, v.partnerUID(it.call))
+		return dmObject(writer, v.partnerUID(it.call))
 	}
 }
 
@@ -94,13 +94,13 @@ func (v *conversations) targetConversation(it *scheduledItem, id uint64) object 
 func findFixedNames(calls []*call) map[uint64]string {
 	names := map[uint64]string{}
 	for _, c := range calls {
-		if c.inRoom(RoomCreate, RoomCreatePrivate) && c.answer.Room != 0 && c.ok() && isPlainRoomName(c.To) {
+		if c.isRoomOp(RoomCreate, RoomCreatePrivate) && c.answer.Room != 0 && c.succeeded() && isPlainRoomName(c.To) {
 			names[c.answer.Room] = lowerASCII(c.To)
 		}
 	}
 	for _, c := range calls {
 		switch id := cmp.Or(c.answer.Room, c.Room); {
-		case !c.inRoom(RoomRename) || c.refused():
+		case !c.isRoomOp(RoomRename) || c.isRejected():
 		case id == 0: // the call may have renamed any room
 			return nil
 		default:
@@ -128,20 +128,21 @@ func (v *conversations) namesOtherRoom(c *call, o object) bool {
 // name may resolve to a room that may have been renamed.
 func (v *conversations) mayDeliverTo(it *scheduledItem, o object) bool {
 	switch {
-	case it.inRoom(RoomRemindMe):
-		return o.isSelfDM() && v.mayBeBetween(it.call, o.low, o.low)
+	case it.isRoomOp(RoomRemindMe):
+		return o.isSelfDM() && v.mayBeBetweenAccounts(it.call, o.lowUID, o.lowUID)
 	case it.namesRoom():
 		return o.room != 0 && (it.Room == 0 || it.Room == o.room) && !v.namesOtherRoom(it.call, o)
 	}
-	return o.low != 0 && (v.mayBeBetween(it.call, o.low, o.high) || v.mayBeBetween(it.call, o.high, o.low))
+	return o.lowUID != 0 && (v.mayBeBetweenAccounts(it.call, o.lowUID, o.highUID) ||
+		v.mayBeBetweenAccounts(it.call, o.highUID, o.lowUID))
 }
 
 // message returns the message that a scheduled message or reminder with the given text is delivered as.
 func (v *conversations) message(it *scheduledItem, text string) *message {
 	switch {
-	case it.inRoom(RoomSchedule):
+	case it.isRoomOp(RoomSchedule):
 		return &message{author: v.uidByDevice[it.Dev], text: text, renamed: v.renamesUserGroups}
-	case it.inRoom(RoomRemind):
+	case it.isRoomOp(RoomRemind):
 		return &message{author: v.uidByDevice[it.Dev], text: "Reminder: " + text, renamed: v.renamesUserGroups}
 	case it.Seq == 0:
 		return &message{author: serverAuthor, text: "Reminder: " + text}
@@ -166,26 +167,26 @@ func (v *conversations) addScheduledCalls(it *scheduledItem, p *partition) {
 	}
 	it.partitions = append(it.partitions, p)
 	p.add(it.call, operation{kind: schedule, item: it.ID, messages: []*message{v.message(it, it.Body)},
-		repeats: it.Repeats}, it.unknown())
+		repeats: it.Repeats}, it.hasNoResponse())
 	for _, c := range it.commands {
 		op := operation{kind: change, item: it.ID, repeats: c.Repeats, setsTime: c.changesTime()}
-		optional := c.unknown() || it.unknown()
+		optional := c.hasNoResponse() || it.hasNoResponse()
 		switch {
-		case c.delivers():
+		case c.deliversScheduledItem():
 			op.kind = deliver
 			op.seq = c.answer.Seq
-			op.unanswered = c.unknown()
-			if c.inRoom(RoomDeliver) && c.Body != "" {
+			op.unanswered = c.hasNoResponse()
+			if c.isRoomOp(RoomDeliver) && c.Body != "" {
 				op.messages = []*message{{text: c.Body}}
 			}
 			optional = optional || v.objectOf(c) != p.object
 		case c.changesText():
 			op.messages = []*message{v.message(it, c.Body)}
-		case c.inRoom(RoomPutOff):
+		case c.isRoomOp(RoomPutOff):
 			op.kind = snooze
-		case c.inRoom(RoomCancel):
+		case c.isRoomOp(RoomCancel):
 			op.kind = cancel
-		case c.inRoom(RoomDone):
+		case c.isRoomOp(RoomDone):
 			op.kind = markDone
 		}
 		if endsItem := op.kind == cancel || op.kind == markDone; !optional || !endsItem {
@@ -199,7 +200,7 @@ func (v *conversations) addScheduledCalls(it *scheduledItem, p *partition) {
 func (v *conversations) assignScheduledCalls(all *partitions) {
 	for _, it := range v.scheduledItems {
 		for _, c := range it.commands {
-			if o := v.objectOf(c); c.delivers() && o != (object{}) && !v.namesOtherRoom(it.call, o) {
+			if o := v.objectOf(c); c.deliversScheduledItem() && o != (object{}) && !v.namesOtherRoom(it.call, o) {
 				v.addScheduledCalls(it, all.of(o))
 			}
 		}
@@ -230,7 +231,7 @@ func (v *conversations) assignDeliveries(p *partition) {
 	if !v.recordsDeliveries {
 		order := sortNumbered(p)
 		unknownSends := slices.DeleteFunc(slices.Clone(p.entries), func(e *entry) bool { return !e.optional || e.kind != send })
-		shown := p.shownGaps()
+		shown := p.unexplainedMessages()
 		for _, number := range sortedKeys(shown) {
 			maySendToo := func(e *entry) bool { return shown[number].mayBeVersionOf(e.messages[0]) }
 			if _, by := order.window(number); !shown[number].edited && !slices.ContainsFunc(unknownSends, maySendToo) {
@@ -250,14 +251,14 @@ func (v *conversations) explainMessage(p *partition, shown *message, by int64) {
 	}
 	it := sources[0]
 	v.addScheduledCalls(it, p)
-	it.delivered++
+	it.certainDeliveries++
 	p.add(serverCall(it.ID, it.from, by), operation{kind: deliver, item: it.ID, seq: shown.seq}, false)
 }
 
 // isUnlocatedDelivery reports whether a call may have delivered a scheduled message to a conversation that the history
 // does not reveal.
 func (v *conversations) isUnlocatedDelivery(c *call) bool {
-	return c.delivers() && v.objectOf(c) == object{}
+	return c.deliversScheduledItem() && v.objectOf(c) == object{}
 }
 
 // maxUnobservedDeliveries limits the deliveries that are assumed for one scheduled message or reminder without any
@@ -268,12 +269,13 @@ const maxUnobservedDeliveries = 1000
 // no send accounts for.
 func (v *conversations) explainSequenceGaps(p *partition) {
 	var shown []*message
-	for _, m := range p.shownGaps() {
+	for _, m := range p.unexplainedMessages() {
 		if !m.edited {
 			shown = append(shown, m)
 		}
 	}
-	unseen := int(min(p.highestSeq-min(uint64(len(p.acked)+len(shown))+p.filled, p.highestSeq), maxUnobservedDeliveries))
+	unseen := int(min(p.highestSeq-min(uint64(len(p.ackedBySeq)+len(shown))+p.filledSeqCount, p.highestSeq),
+		maxUnobservedDeliveries))
 	added := map[itemClass]int{}
 	for _, it := range v.scheduledItems {
 		if !v.mayDeliverTo(it, p.object) {
@@ -282,7 +284,7 @@ func (v *conversations) explainSequenceGaps(p *partition) {
 		wanted := len(slices.DeleteFunc(slices.Clone(shown), func(m *message) bool {
 			return !v.mayBeDeliveredAs(it, m)
 		}))
-		f := it.class(wanted > 0)
+		f := it.equivalenceClass(wanted > 0)
 		if ids := v.roomsByName[lowerASCII(it.To)]; !it.namesRoom() || len(ids) == 0 || slices.Contains(ids, p.room) {
 			wanted += unseen
 		}
@@ -304,9 +306,9 @@ type itemClass struct {
 	device, kind, to, text string
 }
 
-func (it *scheduledItem) class(textIsShown bool) itemClass {
+func (it *scheduledItem) equivalenceClass(textIsShown bool) itemClass {
 	f := itemClass{device: it.Dev, kind: it.Kind, to: it.To}
-	if it.unknown() || it.Repeats || it.Seq != 0 || len(it.commands) > 0 {
+	if it.hasNoResponse() || it.Repeats || it.Seq != 0 || len(it.commands) > 0 {
 		f.unique = it
 	}
 	if textIsShown {
@@ -318,14 +320,14 @@ func (it *scheduledItem) class(textIsShown bool) itemClass {
 // deliveriesLeft returns how many more times the scheduled message or reminder may have been delivered, in addition to
 // its certain deliveries.
 func (it *scheduledItem) deliveriesLeft() int {
-	left := 1 - it.delivered
+	left := 1 - it.certainDeliveries
 	for _, c := range append([]*call{it.call}, it.commands...) {
 		switch {
 		case c.Repeats:
 			return maxUnobservedDeliveries
-		case c.inRoom(RoomPutOff):
+		case c.isRoomOp(RoomPutOff):
 			left++
-		case it.ok() && c.ok() && (c.delivers() || c.inRoom(RoomCancel)):
+		case it.succeeded() && c.succeeded() && (c.deliversScheduledItem() || c.isRoomOp(RoomCancel)):
 			left--
 		}
 	}

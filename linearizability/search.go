@@ -27,10 +27,10 @@ const (
 type searchNode struct {
 	state
 	pageProgress
-	previous *searchNode
-	last     *entry
-	depth    int // the number of operations since the start of the history
-	due      int // the number of operations that the segment must still order
+	previous     *searchNode
+	last         *entry
+	depth        int // the number of operations since the start of the history
+	remainingOps int // the number of operations that the segment must still order
 }
 
 // boundary is where one segment ends and the next starts.
@@ -44,7 +44,7 @@ type segment struct {
 	pruner   *pruner
 	start    searchNode
 	entries  []*entry
-	cut      int64      // the operations that return before this time are due
+	cutTime  int64      // the operations that return before this time are due
 	isLast   bool       // all operations that are not optional are due
 	deadEnds []boundary // from which the next segment has failed
 
@@ -129,24 +129,24 @@ func newSegment(shortcuts *pruner, from boundary, first, size int) *segment {
 	pc := &segment{pruner: shortcuts, start: from.searchNode, entries: slices.Concat(from.pending, all[first:next]),
 		isLast: next == len(all)}
 	if !pc.isLast {
-		pc.cut = all[next].from
+		pc.cutTime = all[next].from
 	}
 	for _, e := range pc.entries {
 		if pc.isDue(e) {
-			pc.start.due++
+			pc.start.remainingOps++
 		}
 	}
 	return pc
 }
 
-func (pc *segment) isDue(e *entry) bool { return !e.optional && (pc.isLast || e.to < pc.cut) }
+func (pc *segment) isDue(e *entry) bool { return !e.optional && (pc.isLast || e.to < pc.cutTime) }
 
 // run has Porcupine search the segment. Porcupine supports only a time limit, so the steps are counted here. Once the
 // work limit is used up, every step fails and the search unwinds.
 func (pc *segment) run(fuel int) {
 	pc.remainingWork = fuel
 	pc.deepest = &pc.start
-	if pc.start.due == 0 {
+	if pc.start.remainingOps == 0 {
 		pc.finish(&pc.start)
 		return
 	}
@@ -166,7 +166,7 @@ func (pc *segment) history() []porcupine.Operation {
 // finished is Porcupine's state once a segment has reached a boundary. It accepts the operations that remain pending.
 type finished struct{}
 
-// porcupineModel adapts model.go to Porcupine. Its state is nil at the start of a segment, then a *position, and
+// porcupineModel adapts model.go to Porcupine. Its state is nil at the start of a segment, then a *searchNode, and
 // finally finished.
 var porcupineModel = porcupine.Model{
 	Init: func() any { return nil },
@@ -189,7 +189,7 @@ var porcupineModel = porcupine.Model{
 
 func (pc *segment) step(at *searchNode, e *entry) (bool, any) {
 	pc.remainingWork--
-	if pc.remainingWork < 0 || !pc.pruner.allow(at, e) {
+	if pc.remainingWork < 0 || !pc.pruner.isWorthTrying(at, e) {
 		return false, nil
 	}
 	ok, after := at.step(&e.operation)
@@ -201,22 +201,23 @@ func (pc *segment) step(at *searchNode, e *entry) (bool, any) {
 		pc.remainingWork -= stepCost * len(after.items)
 	}
 	pc.remainingWork -= stepCost * (len(pc.entries) / 1024) // the bits that Porcupine stores
-	next := &searchNode{state: after, pageProgress: at.after(e), previous: at, last: e, depth: at.depth + 1, due: at.due}
+	next := &searchNode{state: after, pageProgress: at.after(e), previous: at, last: e, depth: at.depth + 1,
+		remainingOps: at.remainingOps}
 	if next.depth > pc.deepest.depth {
 		pc.deepest = next
 	}
 	if pc.isDue(e) {
-		next.due--
+		next.remainingOps--
 	}
-	if next.due > 0 {
+	if next.remainingOps > 0 {
 		return true, next
 	}
 	return pc.finish(next), finished{}
 }
 
-// finish makes a position the end of the segment, unless the next segment has already failed from there.
+// finish makes a search node the end of the segment, unless the next segment has already failed from there.
 func (pc *segment) finish(at *searchNode) bool {
-	end := boundary{searchNode: *at, pending: pc.unordered(at)}
+	end := boundary{searchNode: *at, pending: pc.unorderedEntries(at)}
 	end.previous = nil // lets the rest of the segment be collected
 	end.last = nil
 	pc.remainingWork -= len(pc.entries) + len(pc.deadEnds)
@@ -234,16 +235,16 @@ func (pc *segment) finish(at *searchNode) bool {
 	return true
 }
 
-// unordered returns the segment's entries that have not taken effect at a position.
-func (pc *segment) unordered(at *searchNode) (left []*entry) {
+// unorderedEntries returns the segment's entries that have not taken effect at a search node.
+func (pc *segment) unorderedEntries(at *searchNode) (left []*entry) {
 	ordered := map[*entry]bool{}
 	for p := at; p.last != nil; p = p.previous {
-		if at.due > 0 || !pc.isDue(p.last) {
+		if at.remainingOps > 0 || !pc.isDue(p.last) {
 			ordered[p.last] = true
 		}
 	}
 	for _, e := range pc.entries {
-		if !ordered[e] && (at.due > 0 || !pc.isDue(e)) {
+		if !ordered[e] && (at.remainingOps > 0 || !pc.isDue(e)) {
 			left = append(left, e)
 		}
 	}
@@ -260,6 +261,6 @@ func (p *partition) withoutEditsExcept(number uint64) *partition {
 	if len(simpler.entries) == len(p.entries) {
 		return nil
 	}
-	simpler.trustEdits(func(_ *entry, m *message) bool { return m.seq != number })
+	simpler.acceptAnyEditedText(func(_ *entry, m *message) bool { return m.seq != number })
 	return &simpler
 }

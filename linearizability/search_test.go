@@ -29,7 +29,7 @@ func TestSearchAgreesWithBruteForce(t *testing.T) {
 			if want {
 				continue
 			}
-			if culprit, _ := s.furthestFailure.conflict(); culprit.call.unknown() {
+			if culprit, _ := s.furthestFailure.conflict(); culprit.call.hasNoResponse() {
 				t.Fatalf("seed %d: in pieces of %d, an operation without a response is blamed", seed, size)
 			}
 		}

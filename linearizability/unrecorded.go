@@ -16,14 +16,14 @@ func anyMessage(*message) bool { return true }
 // mayHaveUnknownEffects reports whether a command is outside the model, and may therefore make the servers post
 // something, now or later.
 func (c *call) mayHaveUnknownEffects() bool {
-	isModelled := c.isAdmin(AdminDelete, AdminErase, AdminSet, AdminCreateUserGroup, AdminRenameUserGroup,
+	isModelled := c.isAdminOp(AdminDelete, AdminErase, AdminSet, AdminCreateUserGroup, AdminRenameUserGroup,
 		AdminDeleteUserGroup, AdminImportMessage, AdminImportFinish)
-	return c.Op == OpAdmin && !c.refused() && !isModelled
+	return c.Op == OpAdmin && !c.isRejected() && !isModelled
 }
 
 // mayEraseTexts reports whether a command may remove the texts of messages that it does not name.
 func (c *call) mayEraseTexts() bool {
-	return !c.refused() && (c.expires || c.isAdmin(AdminDeleteRoom, AdminImportBegin, AdminImportPrivate))
+	return !c.isRejected() && (c.setsRetention || c.isAdminOp(AdminDeleteRoom, AdminImportBegin, AdminImportPrivate))
 }
 
 // sentTexts returns a function that reports whether a message's author ever tried to send its text, to any conversation
@@ -54,7 +54,7 @@ func (v *conversations) unrecordedFilterFor(o object) unrecordedFilter {
 		case m == nil && o.isSelfDM():
 			return v.hasUnknownEffects || len(v.scheduledItems) > 0
 		case m == nil && o.isDirect():
-			return v.integrations[o.low] || v.integrations[o.high]
+			return v.integrations[o.lowUID] || v.integrations[o.highUID]
 		case m == nil:
 			return v.hasUnknownEffects || len(v.integrations) > 0
 		case v.integrations[m.author]:
@@ -71,41 +71,42 @@ func (v *conversations) unrecordedFilterFor(o object) unrecordedFilter {
 // addUnrecorded makes a conversation accept the messages and edits that have no call but pass the filter. It reports
 // whether there are any.
 func (p *partition) addUnrecorded(isExcused unrecordedFilter) bool {
-	before := p.unrecorded
+	before := p.unrecordedCount
 	if p.hasGaps() {
-		p.addFills(isExcused)
+		p.addFillOperations(isExcused)
 	}
 	isRecorded := map[editedRow]bool{}
 	for _, e := range p.entries {
 		if e.kind == edit {
-			isRecorded[editOf(e)] = true
+			isRecorded[editedRowOf(e)] = true
 		}
 	}
 	trusted := map[uint64]bool{}
-	p.trustEdits(func(_ *entry, m *message) bool {
+	p.acceptAnyEditedText(func(_ *entry, m *message) bool {
 		trust := !isRecorded[editedRow{m.seq, m.text}] && !p.importedAs(m) && isExcused(m)
 		if trust {
 			trusted[m.seq] = true
 		}
 		return trust
 	})
-	p.unrecorded += uint64(len(trusted))
-	return p.unrecorded > before
+	p.unrecordedCount += uint64(len(trusted))
+	return p.unrecordedCount > before
 }
 
 // importedAs reports whether a message was already edited when it was imported.
 func (p *partition) importedAs(m *message) bool {
-	e := p.acked[m.seq]
+	e := p.ackedBySeq[m.seq]
 	return e != nil && e.kind == send && m.matches(e.messages[len(e.messages)-1-int(e.seq-m.seq)])
 }
 
-// addFills adds a fill operation for each run of accepted unrecorded messages that no page ends in.
-func (p *partition) addFills(isExcused unrecordedFilter) {
-	shown := p.shownGaps()
+// addFillOperations adds a fill operation for each run of consecutive unrecorded messages that the filter accepts. A
+// run is split wherever a page read ends.
+func (p *partition) addFillOperations(isExcused unrecordedFilter) {
+	shown := p.unexplainedMessages()
 	hasSource := p.recordedTexts(shown)
 	isPageEnd := map[uint64]bool{}
 	fillEnds := map[uint64]uint64{}
-	stops := slices.Concat(sortedKeys(p.acked), sortedKeys(shown), []uint64{p.highestSeq})
+	stops := slices.Concat(sortedKeys(p.ackedBySeq), sortedKeys(shown), []uint64{p.highestSeq})
 	for _, e := range p.entries {
 		switch e.kind {
 		case read:
@@ -132,8 +133,8 @@ func (p *partition) addFills(isExcused unrecordedFilter) {
 		if m != nil {
 			run.messages = append(run.messages, m.original())
 		}
-		p.filled += last - done
-		p.unrecorded += last - done
+		p.filledSeqCount += last - done
+		p.unrecordedCount += last - done
 	}
 	for _, stop := range stops {
 		if end, isFilled := fillEnds[done+1]; isFilled {
@@ -144,10 +145,10 @@ func (p *partition) addFills(isExcused unrecordedFilter) {
 			extend(stop-1, nil)
 			done = stop - 1
 		}
-		if stop == done+1 && p.acked[stop] == nil {
+		if stop == done+1 && p.ackedBySeq[stop] == nil {
 			extend(stop, shown[stop])
 		}
-		if stop > done && (p.acked[stop] != nil || isPageEnd[stop]) {
+		if stop > done && (p.ackedBySeq[stop] != nil || isPageEnd[stop]) {
 			run = nil
 		}
 		done = max(done, stop)
@@ -186,7 +187,7 @@ type editedRow struct {
 	text string
 }
 
-func editOf(e *entry) editedRow { return editedRow{e.seq, e.messages[0].text} }
+func editedRowOf(e *entry) editedRow { return editedRow{e.seq, e.messages[0].text} }
 
 // editedRows returns the edited messages that pages show.
 func (p *partition) editedRows() map[editedRow]bool {
@@ -201,9 +202,9 @@ func (p *partition) editedRows() map[editedRow]bool {
 	return rows
 }
 
-// trustEdits makes pages accept any text for the edited messages that trust selects. It replaces the entries of those
-// pages instead of changing them.
-func (p *partition) trustEdits(trust func(page *entry, m *message) bool) {
+// acceptAnyEditedText makes pages accept any text for the edited messages that trust selects. It replaces the entries
+// of those pages instead of changing them.
+func (p *partition) acceptAnyEditedText(trust func(page *entry, m *message) bool) {
 	trusted := map[*message]*message{}
 	for i, e := range p.entries {
 		for j, m := range e.page() {

@@ -33,7 +33,7 @@ func (p *visualisation) add(s *search) {
 	} else if p.isFailure {
 		return
 	}
-	if pc.start.due > 0 && (p.drawn+len(pc.entries) <= maxDrawnOps || (p.isFailure && p.drawn == 0)) {
+	if pc.start.remainingOps > 0 && (p.drawn+len(pc.entries) <= maxDrawnOps || (p.isFailure && p.drawn == 0)) {
 		p.segments = append(p.segments, pc)
 		p.drawn += len(pc.entries)
 	}

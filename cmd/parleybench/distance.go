@@ -103,7 +103,7 @@ func openReaders(ctx context.Context, own *cluster, l *load) (readers []*pageRea
 func (r *pageReader) read(ctx context.Context) (err error) {
 	p := r.page
 	o := r.load.o
-	if p.ws, err = p.dial(ctx, p.day.origins[p.home]); err != nil {
+	if p.ws, err = p.dial(ctx, p.day.origins[p.homeServer]); err != nil {
 		return err
 	}
 	defer p.ws.Close()

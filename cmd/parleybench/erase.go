@@ -119,7 +119,7 @@ func fillRoom(ctx context.Context, l *load) (*erasureTarget, error) {
 		devices = append(devices, c)
 	}
 	reader := devices[authorDevices]
-	text := newProse(l.o.size)
+	text := newTextGenerator(l.o.size)
 	if err := writeFrom(ctx, devices[:authorDevices], l.o.messages, func(*conn) chat.Send {
 		return chat.Send{To: erasureRoomName, Body: text.next()}
 	}); err != nil {
@@ -133,9 +133,9 @@ func fillRoom(ctx context.Context, l *load) (*erasureTarget, error) {
 	return r, awaitIndex(ctx, reader)
 }
 
-// readable reports whether the history still contains the text of the room's last message, which is the last to be
-// erased.
-func (r *erasureTarget) readable(ctx context.Context, reader *conn) (bool, error) {
+// isStillReadable reports whether the history still contains the text of the room's last message, which is the last to
+// be erased.
+func (r *erasureTarget) isStillReadable(ctx context.Context, reader *conn) (bool, error) {
 	reply, err := reader.client.Ask(ctx, replica.History{With: erasureRoomName, Latest: true, Limit: 1}, false)
 	switch {
 	case err != nil:
@@ -163,7 +163,7 @@ func (r *erasureTarget) measureErasure(ctx context.Context, own *cluster, o *opt
 	if err := l.connect(ctx); err != nil {
 		return "", err
 	}
-	if there, err := r.readable(ctx, reader); !there {
+	if there, err := r.isStillReadable(ctx, reader); !there {
 		return "", errors.Join(errors.New("the messages cannot be read before they are erased"), err)
 	}
 	l.timeline = &timeline{}
@@ -201,7 +201,7 @@ func (r *erasureTarget) erase(ctx context.Context, own *cluster, reader *conn,
 	}
 	var failed error
 	err = until(ctx, "the messages to go", func() (gone bool) {
-		gone, failed = r.readable(ctx, reader)
+		gone, failed = r.isStillReadable(ctx, reader)
 		return !gone
 	})
 	ends.gone = clock()

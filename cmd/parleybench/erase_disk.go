@@ -40,7 +40,7 @@ func measureRetention(ctx context.Context, o *options) (rows []string, err error
 				if err := l.watch(ctx); err != nil {
 					return err
 				}
-				l.prose = newProse(o.size)
+				l.prose = newTextGenerator(o.size)
 			}
 			for _, l := range loads {
 				l.window.open()
@@ -120,7 +120,7 @@ type prose struct {
 	words *rand.Zipf
 }
 
-func newProse(size int) *prose {
+func newTextGenerator(size int) *prose {
 	const vocabulary = 50_000
 	return &prose{size: size, words: rand.NewZipf(rand.New(rand.NewPCG(1, 1)), 1.1, 2, vocabulary)}
 }

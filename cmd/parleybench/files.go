@@ -75,8 +75,10 @@ func (s sampleFile) close()                    { _ = s.file.Close() }
 func (s sampleFile) reader() *io.SectionReader { return io.NewSectionReader(s.file, 0, s.size) }
 func (s sampleFile) String() string            { return gauge.Thousands(float64(s.size>>20)) + " MiB" }
 
-// speed returns the throughput in MB/s for transferring the file in the given time.
-func (s sampleFile) speed(took time.Duration) float64 { return float64(s.size) / 1e6 / took.Seconds() }
+// throughputMBps returns the throughput in MB/s for transferring the file in the given time.
+func (s sampleFile) throughputMBps(took time.Duration) float64 {
+	return float64(s.size) / 1e6 / took.Seconds()
+}
 
 // upload uploads the sample as a new attachment.
 func (s sampleFile) upload(ctx context.Context, c *conn) (chat.File, error) {

@@ -91,7 +91,7 @@ func (r transferRoute) measureMemory(ctx context.Context, own *cluster, s sample
 		added = append(added, fmt.Sprintf("%.0f", gauge.PeakMB(pid)-before[i]))
 	}
 	return fmt.Sprintf("%s MB | %s MB | %s MB | %.0f, %.0f",
-		strings.Join(was[1:], ", "), strings.Join(added[1:], ", "), added[0], s.speed(up), s.speed(down)), err
+		strings.Join(was[1:], ", "), strings.Join(added[1:], ", "), added[0], s.throughputMBps(up), s.throughputMBps(down)), err
 }
 
 func grpcRoute(ctx context.Context, _ *cluster, c *conn) (transferRoute, error) {

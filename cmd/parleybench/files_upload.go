@@ -39,7 +39,7 @@ func measureUploads(ctx context.Context, o *options) (rows []string, err error) 
 		}
 		times := make([][]time.Duration, len(whats))
 		for round := range o.rounds + 1 {
-			took, err := s.round(ctx, own, l.conns[0], round)
+			took, err := s.measureRound(ctx, own, l.conns[0], round)
 			if err != nil {
 				return err
 			}
@@ -58,7 +58,7 @@ func measureUploads(ctx context.Context, o *options) (rows []string, err error) 
 			took := median(times[i])
 			rows = append(rows, fmt.Sprintf("%v | %s | %s | %s, %s | %.0f | %.2f | %.2f",
 				s, what, msText(took), gauge.Digits(inMs(slices.Min(times[i]))),
-				msText(slices.Max(times[i])), s.speed(took), median(times[0]).Seconds()/took.Seconds(),
+				msText(slices.Max(times[i])), s.throughputMBps(took), median(times[0]).Seconds()/took.Seconds(),
 				median(times[1]).Seconds()/took.Seconds()))
 		}
 		return nil
@@ -66,9 +66,9 @@ func measureUploads(ctx context.Context, o *options) (rows []string, err error) 
 	return rows, err
 }
 
-// round runs one round and returns a time for each table row. The plain copies are kept, like the servers' copies,
-// because deleting them would also load the disk.
-func (s sampleFile) round(ctx context.Context, own *cluster, c *conn, round int) (took []time.Duration, err error) {
+// measureRound runs one round and returns a time for each table row. The plain copies are kept, like the servers'
+// copies, because deleting them would also load the disk.
+func (s sampleFile) measureRound(ctx context.Context, own *cluster, c *conn, round int) (took []time.Duration, err error) {
 	took = make([]time.Duration, 4)
 	errs := make([]error, len(own.replicas))
 	path := func(how string, i int) string { return filepath.Join(own.dir, fmt.Sprint("copy-", how, round, "-", i)) }
@@ -157,7 +157,7 @@ func (l *load) beginUploads(ctx context.Context, s sampleFile) (stop func() (flo
 		end()
 		uploading.Wait()
 		for _, n := range counts {
-			speed += float64(n) * s.speed(clock()-begin)
+			speed += float64(n) * s.throughputMBps(clock()-begin)
 		}
 		return speed, errors.Join(errs...)
 	}

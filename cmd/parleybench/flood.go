@@ -77,7 +77,7 @@ func measureFloods(ctx context.Context, o *options) (rows []string, err error) {
 
 // newFlooder signs in as the second user and makes that user an owner of the largest room.
 func newFlooder(ctx context.Context, d *workday, own *cluster) (*flooder, error) {
-	room := d.pages[1].teams[len(roomSizes)-1]
+	room := d.pages[1].rooms[len(roomSizes)-1]
 	c, err := d.load.newConn(d.pages[1].name)
 	if err != nil {
 		return nil, err
@@ -100,12 +100,12 @@ func (f *flooder) subscribe(ctx context.Context, pages []*browserTab, service *p
 	return each(ctx, pages, func(p *browserTab, ctx context.Context) error {
 		d := service.Subscribe()
 		text := base64.StdEncoding.EncodeToString
-		p.locked(func() {
-			p.command(`"subscribe":{"endpoint":%q,"publicKey":%q,"auth":%q,"serverKey":%q,"page":"https://chat.example.com"}`,
+		p.withLock(func() {
+			p.queueCommand(`"subscribe":{"endpoint":%q,"publicKey":%q,"auth":%q,"serverKey":%q,"page":"https://chat.example.com"}`,
 				d.Endpoint, text(d.PublicKey), text(d.Auth), key.Label)
 		})
 		return pollSlowly(ctx, p.name+" to subscribe", func() (done bool) {
-			p.locked(func() { done = len(p.commands) == 0 })
+			p.withLock(func() { done = len(p.commands) == 0 })
 			return done
 		})
 	})
@@ -121,7 +121,7 @@ func (f *flooder) measure(ctx context.Context, own *cluster, kind floodKind) (ro
 	); err != nil {
 		return "", err
 	}
-	sent, err := f.do(ctx, f.say("first"))
+	sent, err := f.do(ctx, f.sendCommand("first"))
 	if err != nil {
 		return "", err
 	}

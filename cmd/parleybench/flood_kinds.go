@@ -20,9 +20,9 @@ type floodKind struct {
 // floodKinds covers what a member or owner can do to a room. Mentions come last, because their notifications continue
 // after the flood ends.
 var floodKinds = []floodKind{
-	commandFlood("send", func(f *flooder, _ int) chat.Command { return f.say("hello") }),
+	commandFlood("send", func(f *flooder, _ int) chat.Command { return f.sendCommand("hello") }),
 	commandFlood("longest", func(f *flooder, _ int) chat.Command {
-		return f.say(strings.Repeat("m", chat.DefaultSettings().MaxBody))
+		return f.sendCommand(strings.Repeat("m", chat.DefaultSettings().MaxBody))
 	}),
 	commandFlood("reply", func(f *flooder, _ int) chat.Command {
 		return chat.Send{To: f.room.Name, Body: "hello", ReplyTo: f.lastSeq, Placement: chat.InThread}
@@ -73,11 +73,11 @@ var floodKinds = []floodKind{
 		return chat.Edit{In: f.room, Seq: f.lastSeq, Body: [...]string{"@channel hello", "hello"}[i%2]}
 	}),
 	commandFlood("take-back", func(f *flooder, i int) chat.Command {
-		return roundRobin(i, f.say("@channel hello"), chat.Unsend{In: f.room, Seq: f.lastSeq + 1 + uint64(i/2)})
+		return roundRobin(i, f.sendCommand("@channel hello"), chat.Unsend{In: f.room, Seq: f.lastSeq + 1 + uint64(i/2)})
 	}),
-	commandFlood("channel", func(f *flooder, _ int) chat.Command { return f.say("@channel hello") }),
-	commandFlood("here", func(f *flooder, _ int) chat.Command { return f.say("@here hello") }),
-	commandFlood("names", func(f *flooder, _ int) chat.Command { return f.say("@" + strings.Join(f.members, " @")) }),
+	commandFlood("channel", func(f *flooder, _ int) chat.Command { return f.sendCommand("@channel hello") }),
+	commandFlood("here", func(f *flooder, _ int) chat.Command { return f.sendCommand("@here hello") }),
+	commandFlood("names", func(f *flooder, _ int) chat.Command { return f.sendCommand("@" + strings.Join(f.members, " @")) }),
 }
 
 func commandFlood(name string, command func(f *flooder, i int) chat.Command) floodKind {
@@ -86,7 +86,9 @@ func commandFlood(name string, command func(f *flooder, i int) chat.Command) flo
 
 func roundRobin(i int, commands ...chat.Command) chat.Command { return commands[i%len(commands)] }
 
-func (f *flooder) say(body string) chat.Command { return chat.Send{To: f.room.Name, Body: body} }
+func (f *flooder) sendCommand(body string) chat.Command {
+	return chat.Send{To: f.room.Name, Body: body}
+}
 
 // setFloods parses the value of --flood.
 func (o *options) setFloods(list string) error {

@@ -30,7 +30,7 @@ var roomSizes = day.RoomSizes
 var backgroundActions = []struct {
 	percent float64
 	do      func(p *browserTab, in *benchRoom, due time.Duration)
-}{{50, (*browserTab).react}, {100, (*browserTab).typeIn}, {50, (*browserTab).scroll}}
+}{{50, (*browserTab).react}, {100, (*browserTab).sendTyping}, {50, (*browserTab).scroll}}
 
 const (
 	visibleEvery     = day.ActiveEvery // only users with a visible tab are active
@@ -109,7 +109,7 @@ func (d *workday) setUp(ctx context.Context, own *cluster) (err error) {
 			d.people = append(d.people, d.pages[i].person)
 		}
 	}
-	if err := each(ctx, d.people, func(p *person, ctx context.Context) error { return p.app.signUp(ctx) }); err != nil {
+	if err := each(ctx, d.people, func(p *person, ctx context.Context) error { return p.chatApp.signUp(ctx) }); err != nil {
 		return err
 	}
 	if err := d.createRooms(ctx, own); err != nil {
@@ -145,7 +145,7 @@ func (d *workday) connectToHomeServers(ctx context.Context) error {
 func (d *workday) disconnectAll() {
 	for _, p := range d.people {
 		// Quit concurrently, because each client waits for a lock, which is slow under overload.
-		d.clientGoroutines.Go(p.app.quit)
+		d.clientGoroutines.Go(p.chatApp.quit)
 	}
 	d.clientGoroutines.Wait()
 }
@@ -163,16 +163,16 @@ func (d *workday) createRooms(ctx context.Context, own *cluster) error {
 			t := &benchRoom{name: fmt.Sprintf("#%s-%d", members[0].name, size.Members), members: members}
 			teams = append(teams, t)
 			for _, p := range members {
-				p.teams[kind] = t
+				p.rooms[kind] = t
 			}
 		}
 	}
-	text := newProse(d.o.size)
+	text := newTextGenerator(d.o.size)
 	var filling sync.Mutex // imports the history of one room at a time
-	return each(ctx, teams, func(t *benchRoom, ctx context.Context) error { return t.make(ctx, im, text, &filling) })
+	return each(ctx, teams, func(t *benchRoom, ctx context.Context) error { return t.importRoom(ctx, im, text, &filling) })
 }
 
-func (t *benchRoom) make(ctx context.Context, im *realnet.Import, text *prose, filling *sync.Mutex) error {
+func (t *benchRoom) importRoom(ctx context.Context, im *realnet.Import, text *prose, filling *sync.Mutex) error {
 	begun, err := im.Operate(ctx, chat.BeginImport{Source: t.name, Name: t.name})
 	if err != nil {
 		return err
@@ -211,12 +211,12 @@ func (d *workday) pickActor(person int) int {
 // write posts a message. It is a day.Action.
 func (d *workday) write(person, kind int, due time.Duration) {
 	p := d.people[d.pickActor(person)]
-	in := p.teams[kind]
+	in := p.rooms[kind]
 	d.phase.Load().Sent(due, len(in.members))
 	if r := d.round.Load(); r != nil {
-		r.ledger.Sent(due, len(in.members))
+		r.deliveries.Sent(due, len(in.members))
 	}
-	p.app.write(in, day.Body(due, d.o.size))
+	p.chatApp.write(in, day.Body(due, d.o.size))
 }
 
 // delivered records the first delivery of a message to a user.
@@ -254,7 +254,7 @@ func (d *workday) startBackgroundActions(ctx context.Context) {
 	for i, h := range backgroundActions {
 		act := func(person, kind int, due time.Duration) {
 			p := d.pages[d.pickActor(person)]
-			h.do(p, p.teams[kind], due)
+			h.do(p, p.rooms[kind], due)
 		}
 		d.actionGoroutines.Go(func() { d.runAtRate(ctx, i+1, d.rate()*h.percent/100, act) })
 	}

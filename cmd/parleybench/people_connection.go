@@ -14,11 +14,11 @@ import (
 )
 
 // connection performs the I/O for a tab's reconnection state machine (package webfailover): its sockets, HTTP requests
-// and timer. It is guarded by page.mu.
+// and timer. It is guarded by browserTab.mu.
 type connection struct {
-	rules   *webfailover.Tab // nil if the tab is closed
-	timer   *time.Timer
-	timerAt time.Duration
+	failover *webfailover.Tab // nil if the tab is closed
+	timer    *time.Timer
+	timerAt  time.Duration
 
 	ws                    *pageSocket   // socket's WebSocket; nil unless it is open
 	socket, standbySocket *socketConn   // main socket, and a second one to a standby server; nil if absent
@@ -51,10 +51,10 @@ type pendingCall struct {
 func (p *browserTab) open(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	cfg := webfailover.Config{Servers: len(p.day.origins), Home: p.home, Visible: p.visible, Seed: rand.Uint64()}
+	cfg := webfailover.Config{Servers: len(p.day.origins), Home: p.homeServer, Visible: p.visible, Seed: rand.Uint64()}
 	p.hadFeed = false
 	p.connection = connection{
-		rules: webfailover.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: webfailover.Never,
+		failover: webfailover.New(cfg), timer: time.AfterFunc(time.Hour, p.tick), timerAt: webfailover.Never,
 		browser: &http.Transport{TLSClientConfig: anyKey, MaxConnsPerHost: 6, TLSHandshakeTimeout: 30 * time.Second},
 	}
 	p.step(webfailover.Connect{})
@@ -64,7 +64,7 @@ func (p *browserTab) open(context.Context) error {
 func (p *browserTab) quit() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.rules == nil {
+	if p.failover == nil {
 		return
 	}
 	p.acknowledge()
@@ -73,11 +73,11 @@ func (p *browserTab) quit() {
 	p.dropSocket()
 	p.timer.Stop()
 	p.browser.CloseIdleConnections()
-	p.rules = nil
+	p.failover = nil
 }
 
 func (p *browserTab) tick() {
-	p.locked(func() {
+	p.withLock(func() {
 		p.timerAt = webfailover.Never
 		p.step(webfailover.Tick{})
 	})
@@ -106,12 +106,12 @@ func (p *browserTab) run(l *socketConn, server int) {
 		return
 	}
 	context.AfterFunc(l.ctx, func() { _ = ws.Close() }) // cheaper than a context for each call
-	p.lockedUnlessCancelled(l.ctx, func() { p.opened(l, ws) })
+	p.lockedUnlessCancelled(l.ctx, func() { p.onSocketOpened(l, ws) })
 	take := func(text []byte) {
 		p.lockedUnlessCancelled(l.ctx, func() {
 			if f := skimFrame(text); l == p.socket {
 				p.receive(f)
-			} else if f.reportsLost(p.rules.Server()) {
+			} else if f.reportsLost(p.failover.Server()) {
 				p.step(webfailover.ServerLost{})
 			}
 		})
@@ -120,8 +120,8 @@ func (p *browserTab) run(l *socketConn, server int) {
 	}
 }
 
-// askSession probes one server during the search for a usable one.
-func (p *browserTab) askSession(ctx context.Context, browser *http.Transport, origin string) webfailover.Readiness {
+// probeServer probes one server during the search for a usable one.
+func (p *browserTab) probeServer(ctx context.Context, browser *http.Transport, origin string) webfailover.Readiness {
 	request, err := http.NewRequestWithContext(ctx, "GET", origin+"/api/session", nil)
 	if err != nil {
 		return webfailover.NoResponse
@@ -143,18 +143,18 @@ func (p *browserTab) askSession(ctx context.Context, browser *http.Transport, or
 
 // The remaining methods require p.mu to be held.
 
-func (p *browserTab) isOnline() bool { return p.rules != nil && p.rules.Online() }
+func (p *browserTab) isOnline() bool { return p.failover != nil && p.failover.Online() }
 
 // step feeds an input to the state machine and carries out its output.
 func (p *browserTab) step(in webfailover.Input) {
-	if p.rules == nil {
+	if p.failover == nil {
 		return
 	}
 	var out webfailover.Output
 	now := clock()
-	p.rules.Step(now, in, &out)
+	p.failover.Step(now, in, &out)
 	p.applyOutput(&out)
-	if at := p.rules.Deadline(); at < p.timerAt { // an early tick is cheaper than resetting the timer on every frame
+	if at := p.failover.Deadline(); at < p.timerAt { // an early tick is cheaper than resetting the timer on every frame
 		p.timerAt = at
 		p.timer.Reset(at - now)
 	}
@@ -174,9 +174,9 @@ func (p *browserTab) applyOutput(out *webfailover.Output) {
 	}
 	switch {
 	case out.Dial:
-		p.socket = p.startSocket(p.rules.Server())
+		p.socket = p.startSocket(p.failover.Server())
 	case out.Inquire:
-		p.standbySocket = p.startSocket(p.rules.Standby())
+		p.standbySocket = p.startSocket(p.failover.Standby())
 	case out.Adopt:
 		p.socket = p.standbySocket
 		p.standbySocket = nil
@@ -200,7 +200,7 @@ func (p *browserTab) startSocket(server int) *socketConn {
 	return l
 }
 
-func (p *browserTab) opened(l *socketConn, ws *pageSocket) {
+func (p *browserTab) onSocketOpened(l *socketConn, ws *pageSocket) {
 	l.ws = ws
 	if l == p.standbySocket {
 		ws.write(textFrame, fmt.Appendf(nil, heartbeatRequestFormat, webfailover.VisibleHeartbeat.Milliseconds()))
@@ -223,7 +223,7 @@ func (p *browserTab) startRequest(r webfailover.Request) {
 	browser := p.browser
 	p.searchCancels = append(p.searchCancels, cancel)
 	p.day.clientGoroutines.Go(func() {
-		verdict := p.askSession(ctx, browser, p.day.origins[r.Server])
+		verdict := p.probeServer(ctx, browser, p.day.origins[r.Server])
 		p.lockedUnlessCancelled(ctx, func() { p.step(webfailover.SearchResponse{Request: r, Readiness: verdict}) })
 	})
 }
@@ -241,7 +241,7 @@ func (p *browserTab) dropSocket() {
 	p.socket = nil
 	p.calls = nil
 	p.commandInFlight = false
-	p.feed.lost(clock())
+	p.feed.recordLost(clock())
 }
 
 func (p *browserTab) receive(f frame) {
@@ -253,11 +253,11 @@ func (p *browserTab) receive(f frame) {
 		p.step(webfailover.Heartbeat{Current: f.heartbeat.after(`"current":true`) != nil, Return: spread,
 			Lost: len(f.lostServers())})
 	}
-	answered := p.takeAnswered(f)
+	answered := p.takeAnsweredCalls(f)
 	p.step(webfailover.Frame{Attached: len(f.attached) > 0, Ended: f.ends, Probe: f.probeVerdict()})
 	if len(f.attached) > 0 && p.isOnline() {
-		p.feed.attached(p.rules.Server(), clock())
-		p.attached(f.attached.number(`"after":`))
+		p.feed.recordAttached(p.failover.Server(), clock())
+		p.onFeedAttached(f.attached.number(`"after":`))
 	}
 	p.handlePushes(f.pushes)
 	for _, c := range answered {
@@ -268,8 +268,8 @@ func (p *browserTab) receive(f frame) {
 	}
 }
 
-// takeAnswered removes and returns the pending calls that a frame responds to.
-func (p *browserTab) takeAnswered(f frame) (answered []pendingCall) {
+// takeAnsweredCalls removes and returns the pending calls that a frame responds to.
+func (p *browserTab) takeAnsweredCalls(f frame) (answered []pendingCall) {
 	p.calls = slices.DeleteFunc(p.calls, func(c pendingCall) bool {
 		_, ok := f.replyTo(c.id)
 		if ok {

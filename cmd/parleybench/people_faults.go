@@ -186,11 +186,12 @@ type roundSchedule struct {
 
 // faultRound tracks the deliveries around one fault.
 type faultRound struct {
-	ledger day.DeliveryTracker
-	// Affected records, by user, whether their feed was on the failed server. It is written before recovery opens.
-	affected      []bool
-	recovery      window
-	others, after *gauge.Latencies
+	deliveries day.DeliveryTracker
+	// affected records, by user, whether their feed was on the failed server. It is written before the recovery window
+	// opens.
+	affected                                    []bool
+	recovery                                    window
+	unaffectedLatencies, latenciesAfterRecovery *gauge.Latencies
 }
 
 func (r *faultRound) beganAt() time.Duration { return time.Duration(r.recovery.from.Load()) }
@@ -203,18 +204,19 @@ func (r *faultRound) isReconnecting(person int) bool {
 
 func (r *faultRound) delivered(to *person, due time.Duration) {
 	now := clock()
-	r.ledger.Delivered(due, now)
+	r.deliveries.Delivered(due, now)
 	if r.recovery.has(due) && !r.affected[to.number] {
-		r.others.Add(now - due)
+		r.unaffectedLatencies.Add(now - due)
 	} else if over := r.endedAt(); over != 0 && due >= over {
-		r.after.Add(now - due)
+		r.latenciesAfterRecovery.Add(now - due)
 	}
 }
 
 // runRound injects one fault while users post, and measures its effect on them.
 func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s roundSchedule) (faultResult, error) {
 	result := faultResult{People: len(d.people), Fault: f.name}
-	r := &faultRound{affected: make([]bool, len(d.people)), others: gauge.NewLatencies(), after: gauge.NewLatencies()}
+	r := &faultRound{affected: make([]bool, len(d.people)), unaffectedLatencies: gauge.NewLatencies(),
+		latenciesAfterRecovery: gauge.NewLatencies()}
 	d.round.Store(r)
 	stopWriting := d.keepWriting(ctx)
 	defer stopWriting()
@@ -234,10 +236,10 @@ func (d *workday) runRound(ctx context.Context, own *cluster, f fault, s roundSc
 
 	result.Cores = coresDuring(own, func() { wait(ctx, s.after, nil) })
 	stopWriting()
-	_, missing := r.ledger.Await(ctx, math.MaxInt64, clock()+d.o.timeout)
+	_, missing := r.deliveries.Await(ctx, math.MaxInt64, clock()+d.o.timeout)
 	result.Missing = float64(missing)
-	result.OthersP99 = r.others.Summary().P99
-	result.AfterP99 = r.after.Summary().P99
+	result.OthersP99 = r.unaffectedLatencies.Summary().P99
+	result.AfterP99 = r.latenciesAfterRecovery.Summary().P99
 	d.summarizeOutages(&result)
 	_, after, err := d.findServerWithRole(ctx, own, wire.Role_ROLE_LEADER)
 	result.Elections = float64(after.GetTerm() - before.GetTerm())
@@ -261,9 +263,9 @@ func (d *workday) injectFault(own *cluster, f fault, victim int) error {
 	now := clock()
 	for i, p := range d.people {
 		p.feed.takeDowntime(now)
-		r.affected[i] = f.inject != nil && p.feed.at() == victim
+		r.affected[i] = f.inject != nil && p.feed.currentServer() == victim
 		if r.affected[i] && f.dropsFeeds {
-			p.feed.lost(now)
+			p.feed.recordLost(now)
 		}
 	}
 	r.recovery.open()
@@ -279,7 +281,7 @@ func (d *workday) injectFault(own *cluster, f fault, victim int) error {
 // awaitCatchUp returns the time at which all users had all messages, or at which it gave up waiting.
 func (d *workday) awaitCatchUp(ctx context.Context) time.Duration {
 	r := d.round.Load()
-	at, ok := r.ledger.CaughtUp(ctx, len(d.people), d.write, r.beganAt()+recoveryTimeout)
+	at, ok := r.deliveries.CaughtUp(ctx, len(d.people), d.write, r.beganAt()+recoveryTimeout)
 	if !ok {
 		return clock()
 	}
@@ -308,7 +310,7 @@ func (d *workday) summarizeOutages(result *faultResult) {
 		if away > 0 && !r.affected[i] {
 			result.CutOff++
 		}
-		if p.feed.at() == noServer {
+		if p.feed.currentServer() == noServer {
 			result.Away++
 		}
 	}

@@ -33,22 +33,23 @@ const (
 type browserTab struct {
 	*person
 	cookie    *http.Cookie
-	shownRoom int // index in teams of the room on screen
+	shownRoom int // index in rooms of the room on screen
 
 	mu sync.Mutex
 	connection
-	hadFeed          bool // has had a feed since it was opened
-	seen             map[chat.ConversationID]uint64
-	lastCall         uint64
-	commands         []string // queue; only the first is in flight, as in outbox.js
-	dseq             uint64   // device sequence number of the first command
-	markReadPending  bool
-	lastEvent, acked uint64 // the last event received, and the last acknowledged
+	hadFeed               bool // has had a feed since it was opened
+	lastSeqByConversation map[chat.ConversationID]uint64
+	lastCall              uint64
+	commands              []string // queue; only the first is in flight, as in outbox.js
+	dseq                  uint64   // device sequence number of the first command
+	markReadPending       bool
+	lastEvent, acked      uint64 // the last event received, and the last acknowledged
 }
 
 func newPage(d *workday, i int) *browserTab {
 	// The sign-up uses device sequence number 1.
-	p := &browserTab{shownRoom: i / visibleEvery % len(roomSizes), seen: map[chat.ConversationID]uint64{}, dseq: 2}
+	p := &browserTab{shownRoom: i / visibleEvery % len(roomSizes),
+		lastSeqByConversation: map[chat.ConversationID]uint64{}, dseq: 2}
 	p.person = newPerson(d, i, p)
 	return p
 }
@@ -58,7 +59,7 @@ var signupClient = &http.Client{Transport: &http.Transport{TLSClientConfig: anyK
 	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
 func (p *browserTab) signUp(ctx context.Context) error {
-	answer, body, err := p.post(ctx, p.day.origins[p.home], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
+	answer, body, err := p.post(ctx, p.day.origins[p.homeServer], fmt.Sprintf(`{"signup":{"name":%q}}`, p.name))
 	if err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (p *browserTab) startPeriodicCalls(ctx context.Context) {
 		var again func()
 		again = func() {
 			if ctx.Err() == nil {
-				p.locked(do)
+				p.withLock(do)
 				time.AfterFunc(every, again)
 			}
 		}
@@ -118,7 +119,7 @@ func (p *browserTab) startPeriodicCalls(ctx context.Context) {
 	repeat(whoamiInterval, func() { p.call(`"whoami":{}`) })
 	repeat(presenceRefreshInterval, func() {
 		var names []string
-		for _, other := range p.teams[p.shownRoom].members[:min(len(p.teams[p.shownRoom].members), peopleShown)] {
+		for _, other := range p.rooms[p.shownRoom].members[:min(len(p.rooms[p.shownRoom].members), peopleShown)] {
 			names = append(names, other.name)
 		}
 		p.call(`"listPeople":{"only":%q}`, strings.Join(names, ","))
@@ -137,11 +138,11 @@ func (p *browserTab) identify() {
 	})
 }
 
-func (p *browserTab) attached(after uint64) {
+func (p *browserTab) onFeedAttached(after uint64) {
 	p.lastEvent = after
 	p.acked = after
 	if p.visible {
-		p.send(`{"screen":{"conversations":[%d]}}`, p.teams[p.shownRoom].id)
+		p.send(`{"screen":{"conversations":[%d]}}`, p.rooms[p.shownRoom].id)
 	} else {
 		p.send(`{"screen":{"conversations":[]}}`)
 	}
@@ -159,25 +160,25 @@ func (p *browserTab) catchUp() {
 	p.callThen(`"listConversations":{"groups":true}`, func(reply) {
 		p.call(`"listErased":{}`)
 		p.call(`"listMessages":{"kind":"LIST_KIND_FOLLOWED_THREADS","limit":100}`)
-		yield := p.rules.HiddenDelay() // see afterRush in connection.js
-		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.teams[p.shownRoom], 0) })
-		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(unreadRecountWindow), func() { p.locked(func() { p.fetchUnread(0) }) })
+		yield := p.failover.HiddenDelay() // see afterRush in connection.js
+		time.AfterFunc(yield/2+rand.N(yield+1), func() { p.scroll(p.rooms[p.shownRoom], 0) })
+		time.AfterFunc(yield/2+rand.N(yield+1)+rand.N(unreadRecountWindow), func() { p.withLock(func() { p.fetchUnread(0) }) })
 	})
 }
 
 // fetchUnread fetches the unread messages of each room in turn, starting at index kind. Users read only the room on
 // screen.
 func (p *browserTab) fetchUnread(kind int) {
-	if kind == len(p.teams) {
+	if kind == len(p.rooms) {
 		return
 	}
-	id := p.teams[kind].id
+	id := p.rooms[kind].id
 	limit := maxExactUnread
-	if p.seen[id] == 0 || (p.visible && kind == p.shownRoom) {
+	if p.lastSeqByConversation[id] == 0 || (p.visible && kind == p.shownRoom) {
 		p.fetchUnread(kind + 1)
 		return
 	}
-	if p.seen[id] > initialHistory+maxExactUnread {
+	if p.lastSeqByConversation[id] > initialHistory+maxExactUnread {
 		limit = 1
 	}
 	query := fmt.Sprintf(`"history":{"conversation":%d,"after":%d,"limit":%d,"withoutReplies":true}`,
@@ -190,14 +191,14 @@ func (p *browserTab) handlePushes(pushes jsonText) {
 	for event := range pushes.each(`"event":{`) {
 		p.lastEvent = event.number(`"n":`)
 		// Skip duplicates, because a new socket resumes from the last committed acknowledgement.
-		if m, ok := skimMessage(event); ok && m.seq > p.seen[m.conversation] {
-			p.show(m)
+		if m, ok := skimMessage(event); ok && m.seq > p.lastSeqByConversation[m.conversation] {
+			p.showMessage(m)
 		}
 	}
 	if p.lastEvent-p.acked >= ackEvents {
 		p.acknowledge()
 	} else if settled && p.lastEvent > p.acked {
-		time.AfterFunc(ackAfter+rand.N(ackAfter), func() { p.locked(p.acknowledge) })
+		time.AfterFunc(ackAfter+rand.N(ackAfter), func() { p.withLock(p.acknowledge) })
 	}
 }
 
@@ -208,18 +209,18 @@ func (p *browserTab) acknowledge() {
 	}
 }
 
-func (p *browserTab) show(m message) {
-	p.seen[m.conversation] = m.seq
+func (p *browserTab) showMessage(m message) {
+	p.lastSeqByConversation[m.conversation] = m.seq
 	p.day.delivered(p.person, m.body)
 	mayMarkRead := p.visible && !p.day.o.messagesOnly && !p.markReadPending
-	if !mayMarkRead || m.conversation != p.teams[p.shownRoom].id || m.author == p.uid {
+	if !mayMarkRead || m.conversation != p.rooms[p.shownRoom].id || m.author == p.uid {
 		return
 	}
 	p.markReadPending = true
 	time.AfterFunc(markReadDelay, func() {
-		p.locked(func() {
+		p.withLock(func() {
 			p.markReadPending = false
-			p.command(`"markRead":{"in":{"id":%d},"seq":%d}`, m.conversation, p.seen[m.conversation])
+			p.queueCommand(`"markRead":{"in":{"id":%d},"seq":%d}`, m.conversation, p.lastSeqByConversation[m.conversation])
 		})
 	})
 }
@@ -227,24 +228,25 @@ func (p *browserTab) show(m message) {
 // The next four methods are the user's actions.
 
 func (p *browserTab) write(in *benchRoom, body string) {
-	p.locked(func() {
-		p.command(`"send":{"to":%q,"toUid":%d,"body":%q}`,
+	p.withLock(func() {
+		p.queueCommand(`"send":{"to":%q,"toUid":%d,"body":%q}`,
 			in.name, in.id, base64.StdEncoding.EncodeToString([]byte(body)))
 	})
 }
 
 func (p *browserTab) react(in *benchRoom, _ time.Duration) {
-	p.locked(func() {
-		p.command(`"react":{"in":{"id":%d},"seq":%d,"emoji":"👍"}`, in.id, max(p.seen[in.id], initialHistory))
+	p.withLock(func() {
+		p.queueCommand(`"react":{"in":{"id":%d},"seq":%d,"emoji":"👍"}`, in.id,
+			max(p.lastSeqByConversation[in.id], initialHistory))
 	})
 }
 
-func (p *browserTab) typeIn(in *benchRoom, _ time.Duration) {
-	p.locked(func() { p.call(`"typing":{"in":{"id":%d}}`, in.id) })
+func (p *browserTab) sendTyping(in *benchRoom, _ time.Duration) {
+	p.withLock(func() { p.call(`"typing":{"in":{"id":%d}}`, in.id) })
 }
 
 func (p *browserTab) scroll(in *benchRoom, _ time.Duration) {
-	p.locked(func() { p.call("%s", historyQuery(in)) })
+	p.withLock(func() { p.call("%s", historyQuery(in)) })
 }
 
 func historyQuery(t *benchRoom) string {
@@ -252,7 +254,7 @@ func historyQuery(t *benchRoom) string {
 		t.id, initialHistory)
 }
 
-func (p *browserTab) locked(do func()) {
+func (p *browserTab) withLock(do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	do()
@@ -260,7 +262,7 @@ func (p *browserTab) locked(do func()) {
 
 // The remaining methods require p.mu to be held.
 
-func (p *browserTab) command(format string, args ...any) {
+func (p *browserTab) queueCommand(format string, args ...any) {
 	if p.commands = append(p.commands, fmt.Sprintf(format, args...)); len(p.commands) == 1 {
 		p.sendCommand()
 	}
@@ -274,7 +276,7 @@ func (p *browserTab) sendCommand() {
 	p.callThen(fmt.Sprintf(`"dseq":%d,"through":%d,%s`, p.dseq, p.dseq-1, p.commands[0]), func(r reply) {
 		p.commandInFlight = false
 		if class := r.class(); class != "CLASS_APPLIED" && class != "CLASS_REJECTED" {
-			time.AfterFunc(100*time.Millisecond, func() { p.locked(p.sendCommand) })
+			time.AfterFunc(100*time.Millisecond, func() { p.withLock(p.sendCommand) })
 			return
 		}
 		p.commands = p.commands[1:]

@@ -21,34 +21,34 @@ type chatClient interface {
 
 // person is one simulated user of a workday.
 type person struct {
-	day     *workday
-	app     chatClient
-	number  int
-	name    string
-	uid     chat.UID
-	home    int // index of the user's home server
-	visible bool
-	teams   [len(roomSizes)]*benchRoom
-	feed    feedTracker
+	day        *workday
+	chatApp    chatClient
+	number     int
+	name       string
+	uid        chat.UID
+	homeServer int // index of the user's home server
+	visible    bool
+	rooms      [len(roomSizes)]*benchRoom
+	feed       feedTracker
 }
 
 func newPerson(d *workday, i int, a chatClient) *person {
 	return &person{
-		day: d, app: a, number: i, name: fmt.Sprint("p", i), home: i % len(d.origins),
+		day: d, chatApp: a, number: i, name: fmt.Sprint("p", i), homeServer: i % len(d.origins),
 		visible: d.o.terminals || i%visibleEvery == 0, feed: feedTracker{server: noServer},
 	}
 }
 
-func (p *person) isOnHomeServer() bool { return p.feed.at() == p.home }
+func (p *person) isOnHomeServer() bool { return p.feed.currentServer() == p.homeServer }
 
 // reopen restarts the user's client and waits until it has a feed.
 func (p *person) reopen(ctx context.Context) error {
-	p.app.quit()
-	p.feed.lost(clock())
-	if err := p.app.open(ctx); err != nil {
+	p.chatApp.quit()
+	p.feed.recordLost(clock())
+	if err := p.chatApp.open(ctx); err != nil {
 		return err
 	}
-	for p.feed.at() == noServer && ctx.Err() == nil {
+	for p.feed.currentServer() == noServer && ctx.Err() == nil {
 		wait(ctx, 5*time.Millisecond, nil)
 	}
 	return ctx.Err()
@@ -65,13 +65,13 @@ type feedTracker struct {
 	downtime time.Duration // total of the outages that have ended
 }
 
-func (p *feedTracker) at() int {
+func (p *feedTracker) currentServer() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.server
 }
 
-func (p *feedTracker) attached(server int, now time.Duration) {
+func (p *feedTracker) recordAttached(server int, now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.server == noServer {
@@ -80,7 +80,7 @@ func (p *feedTracker) attached(server int, now time.Duration) {
 	p.server = server
 }
 
-func (p *feedTracker) lost(now time.Duration) {
+func (p *feedTracker) recordLost(now time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.server != noServer {

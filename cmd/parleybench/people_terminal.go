@@ -27,7 +27,7 @@ func newTerminal(d *workday, i int) *terminal {
 		Servers: d.load.servers, Device: session.DeviceID(random(16)), Secret: [32]byte(random(32)),
 		Agent: "parleybench", TLS: anyKey, Store: &counterOnlyStore{}, Record: t.observe,
 	}
-	t.cfg.Device[0] = byte(t.home) // determines which server the feed tries first
+	t.cfg.Device[0] = byte(t.homeServer) // determines which server the feed tries first
 	return t
 }
 
@@ -80,9 +80,9 @@ func (t *terminal) read(feed *client.Feed) {
 func (t *terminal) observe(o client.Observation) {
 	switch o.Kind {
 	case client.FeedOpened:
-		t.feed.attached(slices.Index(t.cfg.Servers, o.Server), clock())
+		t.feed.recordAttached(slices.Index(t.cfg.Servers, o.Server), clock())
 	case client.FeedClosed:
-		t.feed.lost(clock())
+		t.feed.recordLost(clock())
 	}
 }
 

@@ -28,8 +28,8 @@ var pushBenchmarks = map[string]tableBenchmark{
 // pushDelay is the lowest push-delay setting that a cluster accepts.
 const pushDelay = time.Second
 
-// audience is the set of users who are notified, and the account that mentions them.
-type audience struct {
+// pushAudience is the set of users who are notified, and the account that mentions them.
+type pushAudience struct {
 	load         *load
 	own          *cluster
 	author       *conn
@@ -38,10 +38,10 @@ type audience struct {
 	mentionCount int
 }
 
-// withAudience starts a cluster in which each user has one device at each of the push services. A service may be listed
-// twice.
-func withAudience(
-	ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*audience) error,
+// withPushAudience starts a cluster in which each user has one device at each of the push services. A service may be
+// listed twice.
+func withPushAudience(
+	ctx context.Context, o *options, rooms int, services []*pushmock.Service, use func(*pushAudience) error,
 ) error {
 	roots, hosts, err := o.trustCertificates(services...)
 	if err != nil {
@@ -49,7 +49,7 @@ func withAudience(
 	}
 	defer os.Remove(roots)
 	return withCluster(ctx, o, func(own *cluster, l *load) (err error) {
-		a := &audience{load: l, own: own}
+		a := &pushAudience{load: l, own: own}
 		if a.author, err = l.newConn(o.prefix + "-author"); err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (o *options) trustCertificates(services ...*pushmock.Service) (file string,
 }
 
 // prepare configures the cluster, creates the rooms and fetches the push key.
-func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error {
+func (a *pushAudience) prepare(ctx context.Context, hosts []string, rooms int) error {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	if err := a.own.set(ctx, "push-hosts", strings.Join(hosts, ","), "push-delay", pushDelay.String(), "max-members",
@@ -114,7 +114,7 @@ func (a *audience) prepare(ctx context.Context, hosts []string, rooms int) error
 }
 
 // addSubscriber signs up a user, who joins the rooms, subscribes on each device and disconnects.
-func (a *audience) addSubscriber(ctx context.Context, name string, services []*pushmock.Service) error {
+func (a *pushAudience) addSubscriber(ctx context.Context, name string, services []*pushmock.Service) error {
 	for i, s := range services {
 		c, err := a.load.newConn(name)
 		if err != nil {
@@ -141,7 +141,7 @@ func (a *audience) addSubscriber(ctx context.Context, name string, services []*p
 }
 
 // mention posts @channel in the next room, and returns a marker text that is unique to this message.
-func (a *audience) mention(ctx context.Context) (mark string, err error) {
+func (a *pushAudience) mention(ctx context.Context) (mark string, err error) {
 	a.mentionCount++
 	mark = fmt.Sprintf("number %d.", a.mentionCount)
 	body := "@channel " + mark + " "
@@ -158,7 +158,7 @@ type mentionTiming struct {
 }
 
 // notify posts one mention and waits until the service has accepted a notification for each of its devices.
-func (a *audience) notify(ctx context.Context, s *pushmock.Service) (mentionTiming, error) {
+func (a *pushAudience) notify(ctx context.Context, s *pushmock.Service) (mentionTiming, error) {
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
 	round := s.Expect()
@@ -182,7 +182,7 @@ func measureChannelMention(ctx context.Context, o *options) (rows []string, err 
 		return nil, err
 	}
 	defer s.Close()
-	err = withAudience(ctx, o, 1, []*pushmock.Service{s, s}, func(a *audience) (err error) {
+	err = withPushAudience(ctx, o, 1, []*pushmock.Service{s, s}, func(a *pushAudience) (err error) {
 		leader := a.own.leader(ctx, a.author.client.Status)
 		if leader == nil {
 			return ctx.Err()
@@ -279,7 +279,7 @@ func measureSilentService(ctx context.Context, o *options) (rows []string, err e
 		return nil, err
 	}
 	defer other.Close()
-	err = withAudience(ctx, o, silentRooms, []*pushmock.Service{silent, other}, func(a *audience) error {
+	err = withPushAudience(ctx, o, silentRooms, []*pushmock.Service{silent, other}, func(a *pushAudience) error {
 		first := a.own.maxStats(ctx)
 		begin := clock()
 		row := func(took string) {
@@ -336,7 +336,7 @@ const burstQuietPeriod = 2500 * time.Millisecond
 
 // burst posts many mentions, at --rate if set. It waits until their notifications are due and the service has stopped
 // receiving requests.
-func (a *audience) burst(ctx context.Context, s *pushmock.Service) error {
+func (a *pushAudience) burst(ctx context.Context, s *pushmock.Service) error {
 	for i, begin := 0, clock(); i < silentMessages; i++ {
 		if rate := a.load.o.rate; rate > 0 {
 			wait(ctx, begin+time.Duration(i)*time.Second/time.Duration(rate)-clock(), nil)

@@ -33,10 +33,10 @@ var signInBenchmark = tableBenchmark{
 
 // ssoSetup is a mock identity provider and the cluster's configuration for it.
 type ssoSetup struct {
-	provider *oidctest.Provider
-	config   chat.Provider
-	pages    []string
-	people   int
+	provider  *oidctest.Provider
+	config    chat.Provider
+	origins   []string
+	userCount int
 }
 
 // measureSignIns signs in new users in each of --rounds rounds. In one extra round, the provider never responds and all
@@ -84,14 +84,14 @@ func (c *ssoSetup) connect(ctx context.Context, own *cluster) error {
 		); err != nil {
 			return err
 		}
-		c.pages = append(c.pages, p.status(ctx).GetPage())
+		c.origins = append(c.origins, p.status(ctx).GetPage())
 	}
 	home, err := serverdir.LoadHome(own.replicas[0].dir)
 	if err != nil {
 		return err
 	}
 	c.config = chat.Provider{Issuer: c.provider.Issuer, ClientID: oidctest.ClientID, Domains: []string{"example.com"},
-		Options: openid.Options{Page: c.pages[0]}.String(), Epoch: home.Epoch}
+		Options: openid.Options{Page: c.origins[0]}.String(), Epoch: home.Epoch}
 	return c.refreshEvery(ctx, own, time.Hour)
 }
 
@@ -121,9 +121,9 @@ func (c *ssoSetup) run(ctx context.Context, o *options, own *cluster) (rest, bur
 		}
 		people := make([]*ssoUser, o.signIns)
 		for i := range people {
-			c.people++
-			people[i] = &ssoUser{provider: c.provider, name: fmt.Sprint("person", c.people),
-				page: c.pages[i%len(c.pages)], browser: &http.Transport{TLSClientConfig: anyKey}}
+			c.userCount++
+			people[i] = &ssoUser{provider: c.provider, name: fmt.Sprint("person", c.userCount),
+				page: c.origins[i%len(c.origins)], browser: &http.Transport{TLSClientConfig: anyKey}}
 			c.provider.Add(people[i].name, nil)
 			if err := people[i].redirect(ctx); err != nil {
 				return nil, nil, err

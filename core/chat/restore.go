@@ -103,7 +103,7 @@ func NewRestorePlan(restored *State, index uint64, timeNs, date int64) *RestoreP
 
 // Reapply adds the commands that reapply a change from after the backup, and reports whether all of them succeed.
 func (p *RestorePlan) Reapply(change PostBackupChange) bool {
-	p.raiseToMinimumLevel()
+	p.raiseToMinFeatureLevel()
 	succeeded := true
 	for _, cmd := range change.commands {
 		succeeded = p.add(cmd) && succeeded
@@ -111,9 +111,9 @@ func (p *RestorePlan) Reapply(change PostBackupChange) bool {
 	return succeeded
 }
 
-// raiseToMinimumLevel raises the feature level to the minimum at which servers serve clients. The first leader would do
-// that anyway, and doing it first means that no restriction has to handle a lower level.
-func (p *RestorePlan) raiseToMinimumLevel() {
+// raiseToMinFeatureLevel raises the feature level to the minimum at which servers serve clients. The first leader would
+// do that anyway, and doing it first means that no restriction has to handle a lower level.
+func (p *RestorePlan) raiseToMinFeatureLevel() {
 	if p.state.Level() < FloorLevel {
 		p.add(Raise{Level: FloorLevel})
 	}
@@ -122,7 +122,7 @@ func (p *RestorePlan) raiseToMinimumLevel() {
 // DropPendingWork drops the work that was pending in the backup. See hasPendingWork.
 func (p *RestorePlan) DropPendingWork() {
 	if p.state.restores.hasPendingWork(p.lastStamp.Time) {
-		p.raiseToMinimumLevel()
+		p.raiseToMinFeatureLevel()
 		p.add(RestrictRestore{Op: restrictPending})
 	}
 }

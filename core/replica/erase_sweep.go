@@ -80,8 +80,8 @@ func (w *sweeper) sweep(m *Machine, out *Output) {
 // lastWithoutIndex returns the sequence number of the batch's last message whose log index is not known yet.
 func (w *sweeper) lastWithoutIndex() uint64 { return w.batch.To - uint64(len(w.logIndexes)) }
 
-// delayNextBatch makes the sweep wait for as long as the last range of messages took, up to maxSweepPause. It waits
-// even if the clock has not advanced, because a range that must be reread would otherwise be retried in a busy loop.
+// delayNextBatch pauses the sweep for as long as the last batch took, up to maxSweepPause. The pause is at least a
+// millisecond if no time has passed, so that a batch that must be reread isn't retried in a busy loop.
 func (w *sweeper) delayNextBatch(now time.Duration) {
 	w.proposedIndex = 0
 	w.nextAt = now + min(cmp.Or(now-w.startedAt, time.Millisecond), maxSweepPause)

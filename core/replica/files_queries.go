@@ -5,9 +5,10 @@ import (
 	"parley/core/replica/internal/files"
 )
 
-// Any replica accepts uploads and downloads. Only its shell sends these queries, because the shell vouches for the
-// bytes. The call carries the device of the user on whose behalf it is made. Each query may be retried, and E_BUSY
-// asks for a retry, because a transfer can take longer than a call.
+// This file has the queries for file uploads and downloads, which any replica accepts. Clients can't send them. Only
+// the server's own I/O code does, because the replica trusts it to have received and verified the bytes. Each call
+// names the device of the user who is transferring the file. A transfer can outlast a call, so each query may be
+// retried, and E_BUSY asks for a retry.
 
 // MayUpload asks whether an upload would be accepted, before any data is sent. In the responses to MayUpload and
 // OpenFile, Result.UID identifies the caller.

@@ -89,8 +89,8 @@ func (c *courier) withholdsAck(now time.Duration) bool {
 	return (c.staging || !a.checked) && now < a.ackedAt+maxAckWithholding
 }
 
-// noteAck updates the flow control state for an acknowledgement of next bytes. It must be called before t.acked is
-// updated.
+// noteAck updates the flow control state when the receiver acknowledges all bytes before the offset next. It must be
+// called before t.acked is updated.
 func (t *transfer) noteAck(now time.Duration, next uint64) {
 	f := &t.flow
 	if next > t.acked {

@@ -38,19 +38,20 @@ func (v *Verdict) CanStop(id raft.ID, commit uint64) StopDecision {
 	c := v.cluster
 	rs := c.Reports
 	voters := rs.voters()
-	others := without(voters, id)
+	others := withoutID(voters, id)
 	need := len(voters)/2 + 1
 	leader := rs.leader()
 	switch {
 	case len(rs) == 0:
 		return denyStop("no server is responding")
-	case len(rs.Members()) > 1 && slices.ContainsFunc(rs, predatesFloor):
+	case len(rs.Members()) > 1 && slices.ContainsFunc(rs, predatesMinLevel):
 		return StopDecision{IsFinal: true, Reason: "a server runs a version older than 0.9, which cannot be upgraded one server at a time. " +
 			"Take a backup, stop all servers, install this version on each, and start them"}
-	case len(rs.Members()) > 1 && runsBelowFloor(leader) && runsBelowFloor(rs.Of(id)):
-		return StopDecision{IsFinal: true, Reason: belowFloorText(leader)}
+	case len(rs.Members()) > 1 && runsBelowMinLevel(leader) && runsBelowMinLevel(rs.Of(id)):
+		return StopDecision{IsFinal: true, Reason: belowMinLevelText(leader)}
 	case len(others) == 0:
-		return StopDecision{Yes: true, Reason: "it is the only voter, so nobody can send until it is back" + rs.unshippedClause(id)}
+		return StopDecision{Yes: true,
+			Reason: "it is the only voter, so nobody can send until it is back" + rs.describeUnshippedData(id)}
 	case len(others) < need:
 		return denyStop("the cluster has only two voters, and needs both")
 	case leader.GetDiverged():
@@ -166,8 +167,9 @@ func (v *Verdict) HasStopSlot(id raft.ID) bool {
 	return inCycle/turnMs == uint64(place) && inCycle%turnMs < turnOpenMs
 }
 
-// unshippedClause says what would exist only on the disk of a cluster's only server, if it stopped without uploading it.
-func (rs Reports) unshippedClause(id raft.ID) string {
+// describeUnshippedData says what would exist only on the disk of a cluster's only server, if it stopped without
+// uploading it.
+func (rs Reports) describeUnshippedData(id raft.ID) string {
 	const usualLag = 15 * time.Second // a stopping server uploads that much
 	c := rs.Of(id).GetBackups().GetContinuous()
 	var unshipped []string

@@ -93,7 +93,7 @@ func (c *cluster) findings() (list []Finding) {
 	list = slices.Concat(list, c.dnsFindings(), c.linkFindings(), c.restartFindings())
 	for _, id := range c.voters {
 		isExplained := slices.ContainsFunc(list, func(f Finding) bool { return slices.Contains(f.Servers, id) })
-		if c.leader.ID != 0 && !c.follows(id, c.leader) && !isExplained {
+		if c.leader.ID != 0 && !c.followsLeader(id, c.leader) && !isExplained {
 			list = append(list, Finding{Cause: CatchingUp, Servers: []raft.ID{id},
 				Text: id.String() + " is not following the leader yet"})
 		}
@@ -157,7 +157,7 @@ func (c *cluster) checkData(id raft.ID, add addFinding) {
 		add(CatchingUp, "%v is new and is still copying the data", id)
 	case r.GetMending()+r.GetQuarantine() != "":
 		add(Repairing, "%v is repairing its data from the other servers", id)
-	case !c.isCatchingUp(id) || !c.follows(id, c.leader) || r.GetFull():
+	case !c.isCatchingUp(id) || !c.followsLeader(id, c.leader) || r.GetFull():
 		// The server is not behind, or another finding already explains why it is.
 	case memberStatusIn(c.Reports.Of(c.leader.ID), id).GetSnapshot():
 		// Don't show entry counts, which don't increase during a snapshot transfer.

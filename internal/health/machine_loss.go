@@ -60,7 +60,7 @@ func (rs Reports) WorstMachineLoss() MachineLoss {
 		machine := filter(rs.memberIDs(), func(other raft.ID) bool { return rs.shareMachine(id, other) })
 		// A write is acknowledged once a majority has it, so only a machine with a majority can have the only copies.
 		if here := filter(voters, func(v raft.ID) bool { return slices.Contains(machine, v) }); 2*len(here) > len(voters) {
-			loss, what, next := rs.lossWith(machine)
+			loss, what, next := rs.lossWithMachine(machine)
 			subject := fmt.Sprintf("Losing %v's machine", id)
 			if len(machine) > 1 {
 				subject = "Losing the machine that runs " + JoinIDs(machine)
@@ -75,8 +75,9 @@ func (rs Reports) WorstMachineLoss() MachineLoss {
 	return MachineLoss{Loss: LosesNothing, Text: text}
 }
 
-// lossWith decides what would be lost with a machine that runs a majority of the voters, from the best copy elsewhere.
-func (rs Reports) lossWith(machine []raft.ID) (loss Loss, what, next string) {
+// lossWithMachine determines what would be lost with a machine that runs a majority of the voters, given the best copy
+// of the data on other machines.
+func (rs Reports) lossWithMachine(machine []raft.ID) (loss Loss, what, next string) {
 	const backUpElsewhere = "To keep a copy elsewhere, run parleyd backup setup."
 	standby := rs.bestCopyOutside(machine)
 	backup, hasLocalBackup := rs.newestBackupOutside(machine)
@@ -87,9 +88,9 @@ func (rs Reports) lossWith(machine []raft.ID) (loss Loss, what, next string) {
 	case backup.GetContinuous().GetRestorable():
 		return LosesUnshipped, unshippedText(backup), ""
 	case backup.GetLocation() == BackupsInBucket:
-		return LosesSinceBackup, "everything since the latest backup in S3, " + ageText(backup.GetAgeMs()), ""
+		return LosesSinceBackup, "everything since the latest backup in S3, " + backupAgeText(backup.GetAgeMs()), ""
 	case backup != nil:
-		return LosesSinceBackup, "everything since the latest backup, " + ageText(backup.GetAgeMs()) +
+		return LosesSinceBackup, "everything since the latest backup, " + backupAgeText(backup.GetAgeMs()) +
 			ifDiskSurvives, ""
 	case standby != 0:
 		return LosesUnreplicated, fmt.Sprintf("everything that has not reached %v, which is not responding", standby),
@@ -105,7 +106,7 @@ const ifDiskSurvives = ", if the backup disk survives"
 func unshippedText(b *wire.BackupStatus) string {
 	const usualLag = 15 * time.Second
 	text := "at most the last 15 seconds"
-	if lag := time.Duration(exposureMs(b)) * time.Millisecond; lag > usualLag {
+	if lag := time.Duration(maxBackupLagMs(b)) * time.Millisecond; lag > usualLag {
 		text = fmt.Sprintf("the last %v, because continuous backup is behind", lag.Round(time.Second))
 	}
 	if n := b.GetContinuous().GetWaitingFiles(); n > 0 {
@@ -117,15 +118,15 @@ func unshippedText(b *wire.BackupStatus) string {
 	return text
 }
 
-// exposureMs returns the age of the oldest change that may be missing from a server's backups.
-func exposureMs(b *wire.BackupStatus) int64 {
+// maxBackupLagMs returns the age of the oldest change that may be missing from a server's backups.
+func maxBackupLagMs(b *wire.BackupStatus) int64 {
 	if c := b.GetContinuous(); c.GetRestorable() {
 		return min(c.GetLagMs(), b.GetAgeMs())
 	}
 	return b.GetAgeMs()
 }
 
-func ageText(ms int64) string {
+func backupAgeText(ms int64) string {
 	age := time.Duration(ms) * time.Millisecond
 	if age < time.Minute {
 		return fmt.Sprintf("taken %v ago", age.Round(time.Second))
@@ -194,7 +195,7 @@ func (rs Reports) newestBackupOutside(machine []raft.ID) (newest *wire.BackupSta
 		case b == nil || b.GetAgeMs() < 0:
 		case isLostWithMachine(b):
 			hasLocal = true
-		case newest == nil || exposureMs(b) < exposureMs(newest):
+		case newest == nil || maxBackupLagMs(b) < maxBackupLagMs(newest):
 			newest = b
 		}
 	}

@@ -16,7 +16,7 @@ func (c *cluster) redundancy() (canLose int, spare []raft.ID) {
 	for canLose < len(c.voters) && c.survivesLosses(fit, canLose+1) {
 		canLose++
 	}
-	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesLosses(without(fit, id), 0) })
+	return canLose, filter(c.voters, func(id raft.ID) bool { return c.survivesLosses(withoutID(fit, id), 0) })
 }
 
 // survivesLosses reports whether the healthy servers still include a working majority after the given number of them
@@ -26,10 +26,10 @@ func (c *cluster) survivesLosses(fit []raft.ID, losses int) bool {
 		return false
 	}
 	return losses == 0 ||
-		!slices.ContainsFunc(fit, func(id raft.ID) bool { return !c.survivesLosses(without(fit, id), losses-1) })
+		!slices.ContainsFunc(fit, func(id raft.ID) bool { return !c.survivesLosses(withoutID(fit, id), losses-1) })
 }
 
-func without(ids []raft.ID, id raft.ID) []raft.ID {
+func withoutID(ids []raft.ID, id raft.ID) []raft.ID {
 	return filter(ids, func(other raft.ID) bool { return other != id })
 }
 
@@ -50,7 +50,7 @@ func (c *cluster) whyUnreliable(id raft.ID, l Leadership) string {
 		return "is copying data from the other servers"
 	case r.GetFull():
 		return "has a full disk"
-	case l.ID == 0 || !c.follows(id, l):
+	case l.ID == 0 || !c.followsLeader(id, l):
 		return "has no responding leader"
 	case c.isCatchingUp(id):
 		return behindText(c.savedIndex(id), c.Reports.Commit())

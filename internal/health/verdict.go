@@ -138,14 +138,14 @@ func (c *cluster) confirmedLeader() (newest Leadership) {
 		if (!leads && !vouches) || r.GetStalledMs() > 0 || l.Term < newest.Term {
 			continue
 		}
-		if c.isMajority(func(id raft.ID) bool { return c.follows(id, l) }) {
+		if c.isMajority(func(id raft.ID) bool { return c.followsLeader(id, l) }) {
 			newest = l
 		}
 	}
 	return newest
 }
 
-func (c *cluster) follows(id raft.ID, l Leadership) bool {
+func (c *cluster) followsLeader(id raft.ID, l Leadership) bool {
 	r := c.Reports.Of(id)
 	if r == nil {
 		return id == l.ID || c.isRunning(id)
@@ -194,13 +194,13 @@ func (c *cluster) mayHaveUnseenLeader() bool {
 // canCommit reports whether the leader and a majority can store a new message. It is enough that one of them has space,
 // because a leader that is short of space hands over to a voter that is not.
 func (c *cluster) canCommit() bool {
-	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() || awaitsFloor(c.Reports.Of(c.leader.ID)) {
+	if c.leader.ID == 0 || c.Reports.Of(c.leader.ID).GetDiverged() || awaitsMinLevel(c.Reports.Of(c.leader.ID)) {
 		return false
 	}
 	storing := filter(c.voters, func(id raft.ID) bool {
 		r := c.Reports.Of(id)
 		hasWorkingStore := !r.GetFull() && r.GetProbeStalledMs() == 0 && r.GetMending() == ""
-		return c.follows(id, c.leader) && hasWorkingStore && !c.isCatchingUp(id)
+		return c.followsLeader(id, c.leader) && hasWorkingStore && !c.isCatchingUp(id)
 	})
 	return len(storing) >= c.quorum() && !c.allShortOfSpace(storing)
 }

@@ -26,7 +26,7 @@ func emailCommand(cmd chat.Command) lin.Event {
 		}
 		return otherCommand("mail-invite")
 	}
-	// The checker gets no new rules, so it knows any later command only by name.
+	// The checker has no rules for newer commands, so record only their names.
 	if info := chat.InfoOf(cmd); info.From.Any(chat.FromClients) {
 		return otherCommand(info.Name)
 	}

@@ -41,13 +41,14 @@ func (b *Backup) scanRows(visit func(row.Row) error) error {
 // Amend makes a restore apply the commands of a chat.RestorePlan to the backup.
 func (b *Backup) Amend(commands []chat.Command) { b.amendments = commands }
 
-// Seal binds a new cluster to the backup and its amendments, so that no founder can begin with anything else.
+// Seal binds a new cluster to the backup and its amendments, so that all of its initial servers must start from the
+// same data.
 func (b *Backup) Seal(birth *serverdir.Birth) {
 	birth.Backup = b.origin()
 	birth.Ancestors[len(birth.Ancestors)-1].RestoreEntries = uint64(len(b.amendments))
 }
 
-// Founds reports whether a cluster is bound to the backup and its amendments.
+// Founds reports whether a cluster's initial configuration was sealed with this backup and its amendments.
 func (b *Backup) Founds(birth *serverdir.Birth) bool { return birth.Backup == b.origin() }
 
 // origin returns the backup's checksum, followed by that of any amendments.

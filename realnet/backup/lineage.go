@@ -38,14 +38,14 @@ func PeekLineage(r io.Reader) (Head, Lineage, error) {
 }
 
 // IsRelatedTo reports whether two lineages begin with the same cluster.
-func (l Lineage) IsRelatedTo(other Lineage) bool { return l.common(other) > 0 }
+func (l Lineage) IsRelatedTo(other Lineage) bool { return l.commonPrefixLen(other) > 0 }
 
 // DescendsFrom reports whether l's cluster was restored from the other's, directly or indirectly.
 func (l Lineage) DescendsFrom(other Lineage) bool {
-	return len(other) > 0 && len(l) > len(other) && l.common(other) == len(other)
+	return len(other) > 0 && len(l) > len(other) && l.commonPrefixLen(other) == len(other)
 }
 
-func (l Lineage) common(other Lineage) (n int) {
+func (l Lineage) commonPrefixLen(other Lineage) (n int) {
 	for n < min(len(l), len(other)) && l[n].Cluster == other[n].Cluster {
 		n++
 	}
@@ -55,7 +55,7 @@ func (l Lineage) common(other Lineage) (n int) {
 // LastCommonIndex returns the last log index that two histories have in common. isLater is true if the other one is a longer
 // history of the same cluster, or belongs to a related cluster that was restored after this one began.
 func (l Lineage) LastCommonIndex(other Lineage) (index uint64, isLater bool) {
-	n := l.common(other)
+	n := l.commonPrefixLen(other)
 	if n == 0 {
 		return 0, false
 	}

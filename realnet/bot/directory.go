@@ -72,7 +72,8 @@ type feedPosition struct {
 	Seq    uint64         `json:"seq,omitempty"`
 	Anchor session.Anchor `json:"anchor"`
 
-	// Parts is the number of parts of a response that Flush has committed for the message whose log index is Message.
+	// Message is the log index of the message that the bot is responding to. Parts counts the parts of that response
+	// that Flush has already committed.
 	Message uint64 `json:"message,omitempty"`
 	Parts   int    `json:"parts,omitempty"`
 }

@@ -76,10 +76,12 @@ func (b *Bot) resume(ctx context.Context, servers client.Config, token string) e
 	return cmp.Or(unsent, err)
 }
 
-// clearLoginFromOutbox removes a successful sign-in command from the outbox. The client persists a response shortly
-// after delivering it, so a kill can leave the sign-in there. That command then waits for its token and blocks all
-// later commands. On a retry, the cluster returns the cached response without needing the token. Call it after a read,
-// which gives the client an anchor (a log checksum), so that no server responds from a state before the sign-in.
+// clearLoginFromOutbox removes a sign-in command that has succeeded but is still in the outbox, where it would block
+// all later commands. That happens if the bot is killed before the client has persisted the response. Retrying the
+// command removes it, because the cluster returns its cached response without needing the token.
+//
+// Call it only after a read. The read gives the client a recent log position, so no server can respond from a state
+// before the sign-in.
 func (b *Bot) clearLoginFromOutbox(ctx context.Context, servers client.Config) error {
 	lines := b.client.Pending()
 	// A bot's only secret is its token, and the sign-in is its first command.

@@ -113,7 +113,7 @@ func (c *Client) reload() error {
 	}
 	old := c.ops
 	c.ops = map[uint64]*op{}
-	// Unsaved requests are restarted last, because each may cause another reload.
+	// Requests that are not in the outbox yet are restarted last, because adding one to the outbox may reload it again.
 	var fresh []*op
 	for _, id := range slices.Sorted(maps.Keys(old)) {
 		o := old[id]

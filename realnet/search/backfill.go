@@ -65,7 +65,7 @@ func (g *backfill) progress(at logPosition) *BuildProgress {
 	if g.missingEntries == 0 {
 		return nil
 	}
-	b := &BuildProgress{Done: uint64(at.messages) - g.missingEntries, Total: uint64(at.messages)}
+	b := &BuildProgress{Done: uint64(at.messagesThrough) - g.missingEntries, Total: uint64(at.messagesThrough)}
 	if g.filledEntries > 0 {
 		b.Left = time.Duration(float64(time.Since(g.startedAt)) * float64(g.missingEntries) / float64(g.filledEntries))
 	}
@@ -83,7 +83,7 @@ func (x *Index) skipAhead() error {
 		return storeError(err)
 	}
 	at := x.progress.Load().logPosition
-	if view.Index <= at.messages+x.maxLag {
+	if view.Index <= at.messagesThrough+x.maxLag {
 		return nil
 	}
 	err = x.file.update(func(u *writeTx) { at = u.recordGap(at, view.Index-x.maxLag/10) })
@@ -104,10 +104,10 @@ func (u *writeTx) recordGap(at logPosition, to raft.Index) logPosition {
 	var parts []indexPart
 	parts, u.err = readParts(context.Background(), u.tx)
 	u.exec("UPDATE progress SET history = ? || history WHERE NOT EXISTS (SELECT 1 FROM gap)", incompletePrefix)
-	u.exec("INSERT INTO gap VALUES (?, ?)", at.messages+1, to+1)
-	at.messages = to
+	u.exec("INSERT INTO gap VALUES (?, ?)", at.messagesThrough+1, to+1)
+	at.messagesThrough = to
 	if len(parts) == 0 { // an empty index has no text that an edit could replace
-		at.edits = max(at.edits, to)
+		at.editsThrough = max(at.editsThrough, to)
 	}
 	u.setPosition(at)
 	return at
@@ -176,9 +176,9 @@ func (u *writeTx) ensureGapPart(parts []indexPart, gap entryRange, partBytes int
 	return parts
 }
 
-// noteRootInGap remembers that a message starts a thread, if the message is in a range of the log that hasn't been
-// indexed yet.
-func (u *writeTx) noteRootInGap(entry uint64) {
+// recordThreadRootInGap remembers that a message starts a thread, if the message is in a range of the log that hasn't
+// been indexed yet.
+func (u *writeTx) recordThreadRootInGap(entry uint64) {
 	u.exec("INSERT OR IGNORE INTO gap_root SELECT ?1 FROM gap WHERE id <= ?1 AND ?1 < before", entry)
 }
 
@@ -187,17 +187,17 @@ func (u *writeTx) noteRootInGap(entry uint64) {
 func (u *writeTx) shrinkGap(b *batch) {
 	var roots map[uint64]bool
 	if u.err == nil {
-		roots, u.err = takeRoots(u.tx, b.filledRange.from)
+		roots, u.err = takeThreadRootsInGap(u.tx, b.filledRange.from)
 	}
 	for i, d := range b.documents {
-		b.documents[i].inThread = d.inThread || roots[d.entry]
+		b.documents[i].inThread = d.inThread || roots[d.logIndex]
 	}
 	u.exec("UPDATE gap SET before = ? WHERE id = ?", b.filledRange.from, b.gap.from)
 	u.exec("DELETE FROM gap WHERE id = before")
 	u.exec("UPDATE progress SET history = substr(history, ?) WHERE NOT EXISTS (SELECT 1 FROM gap)", len(incompletePrefix)+1)
 }
 
-func takeRoots(tx *sql.Tx, from uint64) (map[uint64]bool, error) {
+func takeThreadRootsInGap(tx *sql.Tx, from uint64) (map[uint64]bool, error) {
 	rows, err := tx.Query("DELETE FROM gap_root WHERE id >= ? RETURNING id", from)
 	if err != nil {
 		return nil, err

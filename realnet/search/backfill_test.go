@@ -26,7 +26,8 @@ func withBacklog(t *testing.T) (*fixture, *chat.Message) {
 }
 
 func (f *fixture) finishBuild() {
-	for b, err := f.indexNextBatch(); b == nil || b.through() < b.storeIndex || f.Building() != nil; b, err = f.indexNextBatch() {
+	for b, err := f.indexNextBatch(); b == nil || b.indexedThrough() < b.storeIndex ||
+		f.Building() != nil; b, err = f.indexNextBatch() {
 		f.must(err)
 	}
 }

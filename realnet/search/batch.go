@@ -16,7 +16,7 @@ type Rows func([]row.Range) (store.Rows, error)
 
 // document holds the fields of a message that the search index needs.
 type document struct {
-	entry        uint64
+	logIndex     uint64
 	conversation chat.ConversationID
 	seq          uint64
 	body         string   // the current text, or empty if there is none
@@ -35,7 +35,7 @@ func (d *document) owner() chat.UID { return cmp.Or(d.author, d.reminderFor) }
 
 func documentOf(m *chat.Message) document {
 	return document{
-		entry: m.Index, conversation: m.Conversation, seq: m.Seq, body: m.Body, author: m.Author, date: m.Date,
+		logIndex: m.Index, conversation: m.Conversation, seq: m.Seq, body: m.Body, author: m.Author, date: m.Date,
 		inThread: m.Placement != chat.InConversation,
 	}
 }
@@ -43,14 +43,14 @@ func documentOf(m *chat.Message) document {
 // logPosition is how far an index has followed the log. Edits are tracked separately, so that an index that is missing
 // many messages can remove a replaced text without catching up first.
 type logPosition struct {
-	// messages is the log index up to which messages are indexed, except in ranges that were skipped for later
+	// messagesThrough is the log index up to which messages are indexed, except in ranges that were skipped for later
 	// backfill.
-	messages raft.Index
-	edits    raft.Index // edits up to this entry have been applied to the index
+	messagesThrough raft.Index
+	editsThrough    raft.Index // edits up to this entry have been applied to the index
 }
 
-// through returns the last entry up to which both messages and edits are indexed, apart from gaps.
-func (p logPosition) through() raft.Index { return min(p.messages, p.edits) }
+// indexedThrough returns the last entry up to which both messages and edits are indexed, apart from gaps.
+func (p logPosition) indexedThrough() raft.Index { return min(p.messagesThrough, p.editsThrough) }
 
 // batch holds the index changes that result from a run of log entries.
 type batch struct {
@@ -59,7 +59,7 @@ type batch struct {
 	audiences   map[chat.ConversationID]chat.Audience
 	// erasures lists the bulk erasures as of storeIndex or later.
 	erasures    *erasures
-	threadRoots map[rootRef]bool // thread roots of the replies in documents
+	threadRoots map[threadRootRef]bool // thread roots of the replies in documents
 	bytes       int
 	storeIndex  raft.Index // the store's applied index when the batch was read
 
@@ -71,7 +71,7 @@ type batch struct {
 }
 
 func newBatch(at logPosition) *batch {
-	return &batch{logPosition: at, audiences: map[chat.ConversationID]chat.Audience{}, threadRoots: map[rootRef]bool{}}
+	return &batch{logPosition: at, audiences: map[chat.ConversationID]chat.Audience{}, threadRoots: map[threadRootRef]bool{}}
 }
 
 // Reads of the store are kept small, because clients' reads wait for them. Index transactions are large, because FTS5
@@ -86,7 +86,7 @@ const (
 // it makes no difference whether they arrived in log entries, in a snapshot or from a backup.
 func readBatch(rows Rows, after logPosition, known *erasures) (b *batch, err error) {
 	b = newBatch(after)
-	for more := true; more; more = b.through() < b.storeIndex && b.bytes < batchBytes {
+	for more := true; more; more = b.indexedThrough() < b.storeIndex && b.bytes < batchBytes {
 		if err := b.readMore(rows); err != nil {
 			return nil, err
 		}
@@ -101,7 +101,7 @@ func (b *batch) loadMetadata(rows Rows, known *erasures) (err error) {
 		return err
 	}
 	// FTS5 inserts are slow unless they are in rowid order.
-	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.entry, y.entry) })
+	slices.SortStableFunc(b.documents, func(x, y document) int { return cmp.Compare(x.logIndex, y.logIndex) })
 	if b.erasures, err = known.refresh(rows); err != nil {
 		return err
 	}
@@ -123,8 +123,8 @@ func (b *batch) markReminders() {
 }
 
 func (b *batch) readMore(rows Rows) error {
-	ranges := []row.Range{chat.ChangesAfter(uint64(b.messages), rowsPerRead)[0],
-		chat.EditLogRange(uint64(b.edits)+1, math.MaxInt64)}
+	ranges := []row.Range{chat.ChangesAfter(uint64(b.messagesThrough), rowsPerRead)[0],
+		chat.EditLogRange(uint64(b.editsThrough)+1, math.MaxInt64)}
 	ranges[1].Limit = rowsPerRead
 	view, err := rows(ranges)
 	if err != nil {
@@ -140,19 +140,19 @@ func (b *batch) readMore(rows Rows) error {
 	}
 	var documents []document
 	for _, e := range edits {
-		if e.Message <= uint64(b.messages) { // later messages will be read with their current text
+		if e.Message <= uint64(b.messagesThrough) { // later messages will be read with their current text
 			documents = append(documents,
-				document{entry: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
+				document{logIndex: e.Message, conversation: e.Conversation, seq: e.Seq, edited: true})
 		}
 	}
 	documents = append(documents, b.documentsOf(messages)...)
 	b.logPosition = logPosition{view.Index, view.Index}
 	b.storeIndex = view.Index
 	if len(messages) == rowsPerRead {
-		b.messages = raft.Index(messages[rowsPerRead-1].Index)
+		b.messagesThrough = raft.Index(messages[rowsPerRead-1].Index)
 	}
 	if len(edits) == rowsPerRead {
-		b.edits = raft.Index(edits[rowsPerRead-1].Index)
+		b.editsThrough = raft.Index(edits[rowsPerRead-1].Index)
 	}
 	return b.addWithCurrentTexts(rows, documents)
 }
@@ -164,7 +164,7 @@ func (b *batch) documentsOf(messages []chat.Message) (documents []document) {
 			documents = append(documents, documentOf(&m))
 		}
 		if m.Placement != chat.InConversation {
-			b.threadRoots[rootRef{m.Conversation, m.ReplyTo}] = true
+			b.threadRoots[threadRootRef{m.Conversation, m.ReplyTo}] = true
 		}
 	}
 	return documents
@@ -191,10 +191,10 @@ func (b *batch) addWithCurrentTexts(rows Rows, documents []document) error {
 	}
 	withFiles, err := editedWithFiles(rows, newest)
 	for _, d := range documents {
-		if text, edited := texts[d.entry]; edited {
+		if text, edited := texts[d.logIndex]; edited {
 			d.body = text
 		}
-		d.hasUnlistedFiles = withFiles[d.entry]
+		d.hasUnlistedFiles = withFiles[d.logIndex]
 		b.add(d)
 	}
 	return err
@@ -231,7 +231,7 @@ func (b *batch) entriesByDay() map[int64]entryRange {
 	days := map[int64]entryRange{}
 	for _, d := range b.documents {
 		if day := d.date / dayMs; !d.edited {
-			days[day] = entryRange{cmp.Or(days[day].from, d.entry), d.entry + 1}
+			days[day] = entryRange{cmp.Or(days[day].from, d.logIndex), d.logIndex + 1}
 		}
 	}
 	return days

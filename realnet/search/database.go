@@ -87,7 +87,7 @@ func conversationTerm(id chat.ConversationID) string {
 	return "_c" + strconv.FormatUint(uint64(id), 10)
 }
 
-func anyAuthor(uids []chat.UID) string {
+func anyAuthorQuery(uids []chat.UID) string {
 	terms := make([]string, len(uids))
 	for i, uid := range uids {
 		terms[i] = authorTerm(uid)
@@ -130,7 +130,7 @@ func openFile(dir, history string) (f indexDB, at logPosition, err error) {
 	_, err = f.Exec(filePragmas+schema+gapSchema+"INSERT OR IGNORE INTO progress VALUES (1, ?, 0)", history)
 	if err == nil {
 		err = f.QueryRow("SELECT history, progress.through, edits.through FROM progress, edits").Scan(&stored,
-			&at.messages, &at.edits)
+			&at.messagesThrough, &at.editsThrough)
 	}
 	stored = strings.TrimPrefix(stored, incompletePrefix)
 	switch {
@@ -190,15 +190,15 @@ func (f indexDB) writeBatch(b *batch, partBytes int) error {
 		added := 0
 		for _, d := range b.documents {
 			if d.edited && d.inThread {
-				u.noteRootInGap(d.entry)
+				u.recordThreadRootInGap(d.logIndex)
 			}
 			if (d.edited && !u.removePreviousText(parts, &d)) || d.body == "" || b.erasures.isErased(&d) {
 				continue
 			}
 			if !d.edited {
 				if added == 0 {
-					parts = u.ensureWritablePart(parts, b, d.entry, partBytes)
-					target = partOf(parts, d.entry)
+					parts = u.ensureWritablePart(parts, b, d.logIndex, partBytes)
+					target = partOf(parts, d.logIndex)
 				}
 				added += d.bytes()
 			}
@@ -207,7 +207,7 @@ func (f indexDB) writeBatch(b *batch, partBytes int) error {
 			}
 			terms := searchtext.Terms(d.body)
 			f.vocabulary.add(terms)
-			u.insert(partOf(parts, d.entry), &d, terms, b.audiences[d.conversation])
+			u.insert(partOf(parts, d.logIndex), &d, terms, b.audiences[d.conversation])
 		}
 		if target != nil {
 			u.exec("UPDATE part SET bytes = bytes + ? WHERE id = ?", added, target.from)
@@ -224,8 +224,8 @@ func (f indexDB) writeBatch(b *batch, partBytes int) error {
 }
 
 func (u *writeTx) setPosition(at logPosition) {
-	u.exec("UPDATE progress SET through = ?", at.messages)
-	u.exec("UPDATE edits SET through = ?", at.edits)
+	u.exec("UPDATE progress SET through = ?", at.messagesThrough)
+	u.exec("UPDATE edits SET through = ?", at.editsThrough)
 }
 
 func (u *writeTx) insert(p *indexPart, d *document, terms string, a chat.Audience) {
@@ -236,9 +236,9 @@ func (u *writeTx) insert(p *indexPart, d *document, terms string, a chat.Audienc
 		readers += " " + accountTerm(a.Pair[0]) + " " + accountTerm(a.Pair[1])
 	}
 	u.exec("INSERT INTO origin VALUES (?, ?, ?, ?, ?, ?)",
-		d.entry, d.owner(), d.date, d.conversation, d.seq, d.inThread)
+		d.logIndex, d.owner(), d.date, d.conversation, d.seq, d.inThread)
 	terms = authorTerm(d.author) + " " + readers + traitTerms(" ", d.traits()) + " " + terms
-	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.entry, terms)
+	u.exec("INSERT INTO "+p.table+"(rowid, terms) VALUES (?, ?)", d.logIndex, terms)
 }
 
 // removePreviousText removes an edited message's previous text from the index, and copies its author and date into d.
@@ -247,22 +247,22 @@ func (u *writeTx) insert(p *indexPart, d *document, terms string, a chat.Audienc
 func (u *writeTx) removePreviousText(parts []indexPart, d *document) bool {
 	wasInThread := false
 	if u.err == nil {
-		origin := u.tx.QueryRow("SELECT author, date, in_thread FROM origin WHERE id = ?", d.entry)
+		origin := u.tx.QueryRow("SELECT author, date, in_thread FROM origin WHERE id = ?", d.logIndex)
 		u.err = origin.Scan(&d.author, &d.date, &wasInThread)
 	}
 	if d.inThread && wasInThread {
 		return false
 	}
 	d.inThread = d.inThread || wasInThread
-	p := partOf(parts, d.entry)
+	p := partOf(parts, d.logIndex)
 	switch {
 	case errors.Is(u.err, sql.ErrNoRows):
 		u.err = nil
 		return false
 	case u.err == nil && p == nil:
-		u.err = fmt.Errorf("no part holds entry %d", d.entry)
+		u.err = fmt.Errorf("no part holds entry %d", d.logIndex)
 	case u.err == nil:
-		u.removeMessage(p, d.entry)
+		u.removeMessage(p, d.logIndex)
 	}
 	return u.err == nil
 }
@@ -309,11 +309,11 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 	var filters strings.Builder
 	filters.WriteString(traitTerms(" AND ", q.Filter.With))
 	if q.Filter.Author != 0 {
-		filters.WriteString(" AND " + anyAuthor(append([]chat.UID{q.Filter.Author}, q.Namesakes...)))
+		filters.WriteString(" AND " + anyAuthorQuery(append([]chat.UID{q.Filter.Author}, q.Namesakes...)))
 	}
 	filters.WriteString(traitTerms(" NOT ", q.Filter.Without))
 	if len(q.NotFrom) > 0 {
-		filters.WriteString(" NOT " + anyAuthor(q.NotFrom))
+		filters.WriteString(" NOT " + anyAuthorQuery(q.NotFrom))
 	}
 	for _, id := range q.NotIn {
 		filters.WriteString(" NOT " + conversationTerm(id))
@@ -336,11 +336,11 @@ func (f indexDB) find(ctx context.Context, query searchtext.Query, q *replica.Ma
 			return nil, err
 		}
 		for _, h := range hits {
-			within.before = h.entry
+			within.before = h.logIndex
 			switch term := conversationTerm(h.conversation); {
 			case slices.Contains(within.excludedRooms, h.conversation):
 			case h.seq >= first[term]:
-				entries = append(entries, h.entry)
+				entries = append(entries, h.logIndex)
 			default:
 				// The room's remaining hits also predate the user's membership. Exclude the room explicitly, because
 				// publicTerm still matches it if an import has made it private.
@@ -398,7 +398,7 @@ func (p *indexPart) match(
 	defer rows.Close()
 	for rows.Next() {
 		var d document
-		if err := rows.Scan(&d.entry, &d.conversation, &d.seq); err != nil {
+		if err := rows.Scan(&d.logIndex, &d.conversation, &d.seq); err != nil {
 			return nil, err
 		}
 		hits = append(hits, d)

@@ -89,7 +89,7 @@ func (x *Index) Purge(ctx context.Context, through raft.Index) error {
 	waiting, stop := context.WithTimeout(ctx, purgeWaitTimeout)
 	defer stop()
 	if !x.awaitProgress(waiting, func(p *indexState) bool {
-		return p.unavailable != errStarting && (p.unavailable != nil || p.edits >= through)
+		return p.unavailable != errStarting && (p.unavailable != nil || p.editsThrough >= through)
 	}) {
 		return fmt.Errorf("the search index has not reached entry %d: %w", through, waiting.Err())
 	}

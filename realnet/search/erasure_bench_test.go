@@ -32,7 +32,7 @@ func benchBatches(each func(*batch)) {
 			for range 12 {
 				body = strconv.AppendUint(append(body, " w"...), zipf.Uint64(), 10)
 			}
-			b.add(document{entry: entry, conversation: 1, seq: entry, author: chat.UID(1 + entry%100),
+			b.add(document{logIndex: entry, conversation: 1, seq: entry, author: chat.UID(1 + entry%100),
 				body: string(body)})
 		}
 		each(b)
@@ -91,7 +91,7 @@ func benchParts(b *testing.B, partBytes int) {
 		})
 	}
 	f.measure("forget one message", func() {
-		f.must(f.file.writeBatch(&batch{documents: []document{{entry: uint64(*indexed / 2), edited: true}}}, partBytes))
+		f.must(f.file.writeBatch(&batch{documents: []document{{logIndex: uint64(*indexed / 2), edited: true}}}, partBytes))
 		purge()
 	})
 	f.measure("forget one in 100", func() { eraseAccounts(1) })
@@ -115,9 +115,9 @@ func benchSecureDelete(b *testing.B) {
 		benchBatches(func(next *batch) {
 			f.must(f.file.update(func(u *writeTx) {
 				for _, d := range next.documents {
-					u.exec("INSERT INTO origin VALUES (?, ?, 0, 1, ?, false)", d.entry, d.author, d.seq)
+					u.exec("INSERT INTO origin VALUES (?, ?, 0, 1, ?, false)", d.logIndex, d.author, d.seq)
 					u.exec("INSERT INTO message(rowid, terms) VALUES (?, ?)",
-						d.entry, authorTerm(d.author)+" _c1 _public "+searchtext.Terms(d.body))
+						d.logIndex, authorTerm(d.author)+" _c1 _public "+searchtext.Terms(d.body))
 				}
 			}))
 		})

@@ -221,7 +221,7 @@ func (h *history) erase(i int) {
 }
 
 func (h *history) follow() {
-	for b, err := h.indexNextBatch(); b == nil || b.through() < b.storeIndex; b, err = h.indexNextBatch() {
+	for b, err := h.indexNextBatch(); b == nil || b.indexedThrough() < b.storeIndex; b, err = h.indexNextBatch() {
 		h.must(err)
 	}
 }
@@ -366,7 +366,7 @@ func TestPurgeOfLaggingIndex(t *testing.T) {
 	h.send()
 	h.edit(&h.live[0])
 	h.edit(&h.live[1])
-	if b, err := h.indexNextBatch(); err != nil || b.messages == b.storeIndex {
+	if b, err := h.indexNextBatch(); err != nil || b.messagesThrough == b.storeIndex {
 		t.Fatalf("the index does not lag: %v", err)
 	}
 	h.purge()

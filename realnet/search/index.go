@@ -189,10 +189,10 @@ func (x *Index) runIndexing(ctx context.Context) {
 			continue
 		case x.logRate.isBurst(b.storeIndex, begin) && x.numWaiters.Load() == 0:
 			pause = min((burstTimeDivisor-1)*time.Since(begin), 5*pollInterval)
-			if b.through() == b.storeIndex { // otherwise an up-to-date index would poll again immediately
+			if b.indexedThrough() == b.storeIndex { // otherwise an up-to-date index would poll again immediately
 				pause = max(pause, pollInterval)
 			}
-		case b.through() == b.storeIndex && x.Building() == nil:
+		case b.indexedThrough() == b.storeIndex && x.Building() == nil:
 			backoff = 0
 		default:
 			pause = 0
@@ -242,7 +242,7 @@ func (x *Index) indexNextBatch() (*batch, error) {
 		return nil, err
 	}
 	b, err := x.followLog()
-	if err != nil || b.through() < b.storeIndex {
+	if err != nil || b.indexedThrough() < b.storeIndex {
 		return b, err
 	}
 	if x.gaps.missingEntries > 0 {
@@ -262,7 +262,7 @@ func storeError(err error) error { return fmt.Errorf("read the store: %w", err) 
 func (x *Index) followLog() (*batch, error) {
 	at := x.progress.Load().logPosition
 	b, err := readBatch(x.cfg.Rows, at, cmp.Or(x.erased, new(erasures)))
-	switch through := max(at.messages, at.edits); {
+	switch through := max(at.messagesThrough, at.editsThrough); {
 	case err != nil:
 		return nil, storeError(err)
 	case b.storeIndex < through:
@@ -362,7 +362,7 @@ func (x *Index) Find(ctx context.Context, q *replica.Match, asked time.Time) rep
 	var stopped partialResultError
 	if entries, at, err := x.find(ctx, query, q); err == nil || errors.As(err, &stopped) {
 		answer.Entries = entries
-		answer.Indexed = at.through()
+		answer.Indexed = at.indexedThrough()
 		answer.Building = at.build != nil
 		answer.StoppedAt = uint64(stopped)
 	} else {
@@ -398,7 +398,7 @@ func (x *Index) awaitIndexed(ctx context.Context, through raft.Index, until time
 		if p.unavailable != nil {
 			return p.unavailable != errStarting && p.unavailable != errIndexFailed
 		}
-		return p.messages >= through && (p.edits >= through || through-p.edits > maxLag)
+		return p.messagesThrough >= through && (p.editsThrough >= through || through-p.editsThrough > maxLag)
 	})
 }
 

@@ -133,7 +133,7 @@ func (f *fixture) parse(query string) searchtext.Query {
 // finds demands that the index, once it is level, gives exactly these as its first three hits.
 func (f *fixture) finds(who, query string, want ...*chat.Message) {
 	f.Helper()
-	if b, err := f.indexNextBatch(); err != nil || b == nil || b.through() != b.storeIndex {
+	if b, err := f.indexNextBatch(); err != nil || b == nil || b.indexedThrough() != b.storeIndex {
 		f.Fatalf("the index is not level: %v", err)
 	}
 	got, err := f.file.find(f.Context(), f.parse(query), f.query(who))
@@ -305,7 +305,7 @@ func BenchmarkIndex(b *testing.B) {
 					erasures: new(erasures)}
 				for range 1000 {
 					entry++
-					next.add(document{entry: entry, conversation: 1, seq: entry,
+					next.add(document{logIndex: entry, conversation: 1, seq: entry,
 						body: fmt.Sprint(text, " n", entry%5000)})
 				}
 				if err := f.file.writeBatch(next, partBytes); err != nil {

@@ -29,7 +29,7 @@ func TestIndexRestsWhenItHasCaughtUp(t *testing.T) {
 		x := New(Config{Dir: dir, Rows: rows, FreeBytes: func() int64 { return 1 << 40 },
 			Log: slog.New(slog.DiscardHandler)}, false)
 		x.runIndexing(ctx)
-		if at := x.progress.Load(); at.unavailable != nil || at.messages != 100*burstRate {
+		if at := x.progress.Load(); at.unavailable != nil || at.messagesThrough != 100*burstRate {
 			t.Errorf("the index is at %+v", at)
 		}
 		x.close()

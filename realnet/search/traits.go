@@ -78,8 +78,8 @@ func editedWithFiles(rows Rows, edits []chat.Revision) (map[uint64]bool, error) 
 	return entries, err
 }
 
-// rootRef identifies a thread root in the way that a reply refers to it.
-type rootRef struct {
+// threadRootRef identifies a thread root in the way that a reply refers to it.
+type threadRootRef struct {
 	conversation chat.ConversationID
 	seq          uint64
 }
@@ -88,13 +88,13 @@ type rootRef struct {
 // an earlier batch is reindexed as if it had been edited.
 func (b *batch) markThreadRoots(rows Rows) error {
 	for i, d := range b.documents {
-		if at := (rootRef{d.conversation, d.seq}); b.threadRoots[at] && !d.edited {
+		if at := (threadRootRef{d.conversation, d.seq}); b.threadRoots[at] && !d.edited {
 			b.documents[i].inThread = true
 			delete(b.threadRoots, at)
 		}
 	}
 	for some := range slices.Chunk(slices.Collect(maps.Keys(b.threadRoots)), rowsPerRead) {
-		roots, err := readRoots(rows, some)
+		roots, err := readThreadRoots(rows, some)
 		if err != nil {
 			return err
 		}
@@ -111,9 +111,9 @@ func (b *batch) markThreadRoots(rows Rows) error {
 	return nil
 }
 
-// readRoots loads the given thread roots. It finds each root's log index in the database row that holds its thread
+// readThreadRoots loads the given thread roots. It finds each root's log index in the database row that holds its thread
 // summary and reactions. It omits erased roots.
-func readRoots(rows Rows, places []rootRef) ([]chat.Message, error) {
+func readThreadRoots(rows Rows, places []threadRootRef) ([]chat.Message, error) {
 	var ofActivities, ofMessages []row.Range
 	for _, at := range places {
 		ofActivities = append(ofActivities, chat.ActivityRanges(at.conversation, at.seq, at.seq)...)

@@ -69,7 +69,7 @@ func (s *Store) readable() error {
 	if err := s.openPages(); err != nil {
 		return err
 	}
-	if err := readThrough(s.pages); err != nil {
+	if err := readToEnd(s.pages); err != nil {
 		return err
 	}
 	wal, err := s.disk.Open(s.path+walSuffix, os.O_RDONLY)
@@ -79,10 +79,10 @@ func (s *Store) readable() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(readThrough(wal), wal.Close())
+	return errors.Join(readToEnd(wal), wal.Close())
 }
 
-func readThrough(f io.ReaderAt) error {
+func readToEnd(f io.ReaderAt) error {
 	return forEachChunk(f, func([]byte, int64) error { return nil })
 }
 

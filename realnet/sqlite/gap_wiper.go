@@ -50,18 +50,18 @@ func (c *conn) wipeGaps() error {
 	w := at[gapWiper](c.wiper)
 	w.methods = *at[lib.Tsqlite3_io_methods](file.FpMethods)
 	w.originalWrite = w.methods.FxWrite
-	*(*writeMethod)(unsafe.Pointer(&w.methods.FxWrite)) = writeWiped
+	*(*writeMethod)(unsafe.Pointer(&w.methods.FxWrite)) = writeWithZeroedGap
 	file.FpMethods = c.wiper
 	return nil
 }
 
-// writeWiped is the replacement for SQLite's xWrite. It zeroes the unused space between a B-tree page's cell pointers
-// and its cells, and then writes the page.
-func writeWiped(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
+// writeWithZeroedGap is the replacement for SQLite's xWrite. It zeroes the unused space between a B-tree page's cell
+// pointers and its cells, and then writes the page.
+func writeWithZeroedGap(tls *libc.TLS, file, from uintptr, n int32, offset int64) int32 {
 	w := at[gapWiper](at[lib.Tsqlite3_file](file).FpMethods)
 	if page := uint32(offset/usualPage) + 1; !w.disabled && n == usualPage && offset%usualPage == 0 &&
 		pointerMapPageOf(page) != page {
-		clear(gapOf(page, bytesAt(from, n)))
+		clear(unusedGapOf(page, bytesAt(from, n)))
 	}
 	w.written.Add(int64(n))
 	return (*(*writeMethod)(unsafe.Pointer(&w.originalWrite)))(tls, file, from, n, offset)
@@ -77,9 +77,9 @@ func (c *conn) limitWiper() error {
 	return err
 }
 
-// gapOf returns the unused bytes between the cell pointer array and the cells of page b. It returns nil if b is not a
-// B-tree page, or if b is corrupt, because a repair may then find rows in the gap.
-func gapOf(page uint32, b []byte) []byte {
+// unusedGapOf returns the unused bytes between the cell pointer array and the cells of page b. It returns nil if b is
+// not a B-tree page, or if b is corrupt, because a repair may then find rows in the gap.
+func unusedGapOf(page uint32, b []byte) []byte {
 	n := treePage{page: b}
 	if page == 1 {
 		n.head = headerSize

@@ -78,7 +78,7 @@ func (s *Store) isSparse(pages int64) bool {
 
 // unusedBytes returns the size of the gap and the freeblocks of a B-tree page. It can't be used for page 1.
 func unusedBytes(page uint32, b []byte) int {
-	gap := gapOf(page, b)
+	gap := unusedGapOf(page, b)
 	if gap == nil {
 		return 0
 	}

@@ -61,11 +61,11 @@ func (c *Client) FinishSignOut(ctx context.Context, secret, proofJSON string) (*
 	ctx = oidc.ClientContext(ctx, c.http)
 	d, tokens, err := c.exchange(ctx, secret, proof)
 	if err != nil {
-		return nil, c.forLog(c.explainClient(err, secret), secret, proof.Code, proof.Verifier)
+		return nil, c.redactForLog(c.explainRejectedClient(err, secret), secret, proof.Code, proof.Verifier)
 	}
 	idToken, _ := tokens.Extra("id_token").(string)
 	if _, err := c.verifyIDToken(ctx, d, idToken, nonceOf(proof.Challenge())); err != nil {
-		return nil, c.forLog(fmt.Errorf("check the ID token: %w", err), secret, idToken)
+		return nil, c.redactForLog(fmt.Errorf("check the ID token: %w", err), secret, idToken)
 	}
 	query := address.Query()
 	query.Set("id_token_hint", idToken)

@@ -138,7 +138,7 @@ func withUserInfo(ctx context.Context, d *discovery, accessToken string, ofToken
 		err = info.Claims(&all)
 	}
 	if err != nil {
-		return nil, unavailable("ask UserInfo", err)
+		return nil, providerUnavailableError("ask UserInfo", err)
 	}
 	if all.text("sub") == "" || (ofToken != nil && all.text("sub") != ofToken.text("sub")) {
 		return nil, errors.New("the subjects in UserInfo and the ID token differ")

@@ -76,7 +76,7 @@ func (c *Client) discover(ctx context.Context) (*discovery, error) {
 	case c.discoveryLock <- struct{}{}:
 		defer func() { <-c.discoveryLock }()
 	case <-ctx.Done():
-		return nil, unavailable("read the provider's configuration", ctx.Err())
+		return nil, providerUnavailableError("read the provider's configuration", ctx.Err())
 	}
 	if time.Now().Before(c.cacheExpiry) {
 		return c.cached, c.cachedErr
@@ -85,7 +85,7 @@ func (c *Client) discover(ctx context.Context) (*discovery, error) {
 	if c.cachedErr == nil {
 		c.cacheExpiry = time.Now().Add(discoveryTTL)
 	} else {
-		c.cachedErr = unavailable("read the provider's configuration", c.cachedErr)
+		c.cachedErr = providerUnavailableError("read the provider's configuration", c.cachedErr)
 		if ctx.Err() == nil {
 			c.cacheExpiry = time.Now().Add(discoveryErrorTTL)
 		}
@@ -150,7 +150,7 @@ func (c *Client) scopes(d *discovery) []string {
 func (c *Client) AuthorizationURL(ctx context.Context, state, challenge string, fresh bool) (string, error) {
 	d, err := c.discover(ctx)
 	if err != nil {
-		return "", c.forLog(err, "")
+		return "", c.redactForLog(err, "")
 	}
 	config := c.config(d)
 	params := pkceParams(challenge)

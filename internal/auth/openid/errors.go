@@ -34,16 +34,16 @@ func CodeOf(err error) chat.Code {
 	return chat.OK
 }
 
-func unavailable(doing string, err error) error {
+func providerUnavailableError(doing string, err error) error {
 	return codedError{chat.ProviderAway, fmt.Sprintf("%s: %s", doing,
 		strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "timed out"))}
 }
 
 const maxErrorLen = 400 // bytes
 
-// forLog shortens an error to one line and redacts the secrets of its request, which some providers echo in their
+// redactForLog shortens an error to one line and redacts the secrets of its request, which some providers echo in their
 // responses.
-func (c *Client) forLog(err error, clientSecret string, others ...string) error {
+func (c *Client) redactForLog(err error, clientSecret string, others ...string) error {
 	if err == nil {
 		return nil
 	}

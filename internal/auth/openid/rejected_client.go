@@ -13,10 +13,10 @@ var (
 	namePrefix = regexp.MustCompile(`^"?[A-Za-z_][\w .-]*"?(=[^=]|: |:")`) // base64 has = only at the end
 )
 
-// explainClient adds the likely cause to an error if the provider rejected the client credentials during a code
+// explainRejectedClient adds the likely cause to an error if the provider rejected the client credentials during a code
 // exchange. A secret may contain any character, so a suspicious one is sent unchanged and pointed out only after a
 // rejection.
-func (c *Client) explainClient(err error, secret string) error {
+func (c *Client) explainRejectedClient(err error, secret string) error {
 	if !errors.Is(err, errClientRefused) {
 		return err
 	}

@@ -55,11 +55,11 @@ func (c *Client) Exchange(ctx context.Context, secret, proofJSON string) (Person
 	ctx = oidc.ClientContext(ctx, c.http)
 	d, tokens, err := c.exchange(ctx, secret, proof)
 	if err != nil {
-		return Person{}, c.forLog(c.explainClient(err, secret), secret, proof.Code, proof.Verifier)
+		return Person{}, c.redactForLog(c.explainRejectedClient(err, secret), secret, proof.Code, proof.Verifier)
 	}
 	person, err := c.identify(ctx, d, tokens, nonceOf(proof.Challenge()))
 	person.TokenLifeSec = tokenLifeSec(tokens)
-	return person, c.forLog(err, secret, tokens.AccessToken, tokens.RefreshToken)
+	return person, c.redactForLog(err, secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
 func (c *Client) exchange(ctx context.Context, secret string, proof Proof) (*discovery, *oauth2.Token, error) {
@@ -76,12 +76,12 @@ func (c *Client) Refresh(ctx context.Context, secret, token string) (Person, err
 		return config.TokenSource(ctx, &oauth2.Token{RefreshToken: token}).Token()
 	})
 	if err != nil {
-		return Person{}, c.forLog(err, secret, token)
+		return Person{}, c.redactForLog(err, secret, token)
 	}
 	person, err := c.identify(ctx, d, tokens, "")
 	person.RefreshToken = tokens.RefreshToken
 	person.TokenLifeSec = tokenLifeSec(tokens)
-	return person, c.forLog(classifyClaims(err), secret, tokens.AccessToken, tokens.RefreshToken)
+	return person, c.redactForLog(classifyClaims(err), secret, tokens.AccessToken, tokens.RefreshToken)
 }
 
 // Check fetches the provider's configuration and tests the client secret with a made-up authorization code. A wrong
@@ -93,7 +93,7 @@ func (c *Client) Check(ctx context.Context, secret string) error {
 	if d != nil && ctx.Err() == nil && !errors.Is(err, errClientRefused) {
 		return nil
 	}
-	return c.forLog(c.explainClient(err, secret), secret)
+	return c.redactForLog(c.explainRejectedClient(err, secret), secret)
 }
 
 var errClientRefused error = codedError{chat.ProviderAway,
@@ -131,7 +131,7 @@ func explainTokenError(doing string, err error) error {
 	if err == nil {
 		return nil
 	} else if !ok {
-		return unavailable(doing, err)
+		return providerUnavailableError(doing, err)
 	}
 	status := refusal.Response.StatusCode
 	said := strings.TrimSpace(fmt.Sprintf("status %d %s %s", status, refusal.ErrorCode, refusal.ErrorDescription))
@@ -143,7 +143,7 @@ func explainTokenError(doing string, err error) error {
 		status == http.StatusUnauthorized:
 		return fmt.Errorf("%w: %s", errClientRefused, said)
 	}
-	return unavailable(doing, errors.New("the answer has "+said))
+	return providerUnavailableError(doing, errors.New("the answer has "+said))
 }
 
 // verifyIDToken verifies an ID token, including the checks that go-oidc leaves to its caller. nonce is empty after a
@@ -172,7 +172,7 @@ func (c *Client) verifyIDToken(ctx context.Context, d *discovery, text, nonce st
 // error.
 func explainVerifyError(err error) error {
 	if cause, ok := strings.CutPrefix(err.Error(), "failed to verify signature: fetching keys "); ok {
-		return unavailable("fetch the provider's keys", errors.New(cause))
+		return providerUnavailableError("fetch the provider's keys", errors.New(cause))
 	}
 	return err
 }
@@ -202,7 +202,7 @@ type Logout struct {
 func (c *Client) VerifyLogout(ctx context.Context, text string) (Logout, error) {
 	d, err := c.discover(ctx)
 	if err != nil {
-		return Logout{}, c.forLog(err, "")
+		return Logout{}, c.redactForLog(err, "")
 	}
 	var all claimSet
 	token, err := d.verifier.VerifyLogout(ctx, text)
@@ -213,7 +213,7 @@ func (c *Client) VerifyLogout(ctx context.Context, text string) (Logout, error) 
 		err = checkTimes(token.IssuedAt, token.Expiry, all)
 	}
 	if err != nil {
-		return Logout{}, c.forLog(fmt.Errorf("check the logout token: %w", explainVerifyError(err)), "", text)
+		return Logout{}, c.redactForLog(fmt.Errorf("check the logout token: %w", explainVerifyError(err)), "", text)
 	}
 	return Logout{token.TokenID, chat.EndProviderSession{Version: c.provider.Version, Subject: c.subjectOf(all),
 		Session: token.SessionID, IssuedAt: token.IssuedAt.Unix()}}, nil

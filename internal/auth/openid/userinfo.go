@@ -35,7 +35,7 @@ func (c *Client) completeClaims(
 	if ofToken == nil || CodeOf(err) != chat.ProviderAway {
 		return all, nil, err
 	}
-	return ofToken, &UserInfoFailure{c.forLog(classifyClaims(err), "", accessToken), mayAdmit, ofToken.text("email")}, nil
+	return ofToken, &UserInfoFailure{c.redactForLog(classifyClaims(err), "", accessToken), mayAdmit, ofToken.text("email")}, nil
 }
 
 func (c *Client) lacksClaimsForRules(ofToken claimSet) bool {

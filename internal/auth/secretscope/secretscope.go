@@ -39,7 +39,7 @@ type Record struct {
 
 // entry allows one secret to be sent to one service.
 type entry struct {
-	Mark         string    `json:"mark"` // see markOf
+	Mark         string    `json:"mark"` // see fingerprintOf
 	Service      string    `json:"service"`
 	MovableUntil time.Time `json:"movable_until,omitzero"` // see Record.Grace
 }
@@ -65,7 +65,7 @@ func (r *Record) Use(secret, service string) error {
 	if err != nil {
 		return err
 	}
-	next := entry{Mark: markOf(secret), Service: service}
+	next := entry{Mark: fingerprintOf(secret), Service: service}
 	if slices.ContainsFunc(entries, next.isSamePair) {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (r *Record) Check(secret, service string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	entries, err := r.read()
-	next := entry{Mark: markOf(secret), Service: service}
+	next := entry{Mark: fingerprintOf(secret), Service: service}
 	if !slices.ContainsFunc(entries, next.isSamePair) && slices.ContainsFunc(entries, next.isExcludedBy) {
 		return ErrOtherService
 	}
@@ -101,7 +101,7 @@ func (r *Record) Allow(secret, service string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	entries, _ := r.read() // a corrupt record has no entries
-	next := entry{Mark: markOf(secret), Service: service}
+	next := entry{Mark: fingerprintOf(secret), Service: service}
 	if slices.Contains(entries, next) {
 		return nil
 	}
@@ -118,9 +118,9 @@ func (e entry) isExcludedBy(other entry) bool {
 	return e.Mark == other.Mark && !time.Now().Before(other.MovableUntil)
 }
 
-// markOf returns a fingerprint that tells a server's few secrets apart. It is short because the secret may be a weak
-// password that is deliberately kept out of the data directory.
-func markOf(secret string) string {
+// fingerprintOf returns a fingerprint that tells a server's few secrets apart. It is short because the secret may be a
+// weak password that is deliberately kept out of the data directory.
+func fingerprintOf(secret string) string {
 	return fmt.Sprintf("%.3x", sha256.Sum256([]byte("parley secret scope "+secret)))
 }
 

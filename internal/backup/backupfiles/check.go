@@ -30,8 +30,8 @@ func (d Folder) CheckAttachments(ctx context.Context, names ...string) (map[stri
 	if err != nil {
 		return nil, err
 	}
-	d.Versions.follow(d.Store, have)
-	damaged, err := d.findCorrupt(ctx, names, have)
+	d.Versions.syncWithListing(d.Store, have)
+	damaged, err := d.findCorruptCopies(ctx, names, have)
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +73,9 @@ func (d Folder) forEachReferenced(ctx context.Context, names []string, visit fun
 	return nil
 }
 
-// findCorrupt reads some of the copies that the named backups reference, and returns those that are corrupt. If the
-// sample from Recheck has one, the damage may be widespread, so it reads them all.
-func (d Folder) findCorrupt(ctx context.Context, names []string, have folderListing) (keySet, error) {
+// findCorruptCopies reads a sample of the copies that the named backups reference, and returns those that are corrupt.
+// If the sample from Recheck contains a corrupt copy, the corruption may be widespread, so it reads them all.
+func (d Folder) findCorruptCopies(ctx context.Context, names []string, have folderListing) (keySet, error) {
 	copies := map[chat.FileKey]chat.File{}
 	if d.Recheck == nil && !d.Versions.hasSuspects(d.Store, have) {
 		return nil, nil
@@ -101,20 +101,20 @@ func (d Folder) findCorrupt(ctx context.Context, names []string, have folderList
 	if err != nil {
 		return nil, err
 	}
-	r := copyReader{Folder: d, have: have, known: known, isBad: keySet{}}
-	if err := r.read(ctx, sample, false); err != nil {
+	r := copyVerifier{Folder: d, listing: have, crcs: known, isBad: keySet{}}
+	if err := r.verifyUnread(ctx, sample, false); err != nil {
 		return nil, err
 	}
-	if len(r.bad()) > 0 && len(sample) < len(others) {
+	if len(r.badCopies()) > 0 && len(sample) < len(others) {
 		if d.OnFullCheck != nil {
 			d.OnFullCheck()
 		}
-		err = r.read(ctx, others, false)
+		err = r.verifyUnread(ctx, others, false)
 	}
-	err = cmp.Or(err, r.read(ctx, suspects, true))
-	bad := r.bad()
+	err = cmp.Or(err, r.verifyUnread(ctx, suspects, true))
+	bad := r.badCopies()
 	if err == nil && len(bad) > 0 {
-		err = d.dropRewritten(ctx, bad, have)
+		err = d.excuseRewrittenCopies(ctx, bad, have)
 	}
 	for key := range r.isBad {
 		if isCertain, isBad := bad[key]; isCertain || !isBad {
@@ -124,22 +124,22 @@ func (d Folder) findCorrupt(ctx context.Context, names []string, have folderList
 	return bad, err
 }
 
-// copyReader verifies copies by reading them.
-type copyReader struct {
+// copyVerifier verifies copies by reading them.
+type copyVerifier struct {
 	Folder
-	have  folderListing
-	known *crcTable
+	listing folderListing
+	crcs    *crcTable
 
 	mu    sync.Mutex
-	isBad keySet // has each copy that was read
+	isBad keySet // the result for each copy that was read
 }
 
-// read verifies the copies that it has not read yet. An encrypted copy without a checksum can't be verified, and is bad
-// only if it is suspect.
-func (r *copyReader) read(ctx context.Context, copies []chat.File, areSuspect bool) error {
+// verifyUnread verifies the copies that have not been read yet. An encrypted copy without a checksum can't be verified,
+// so it counts as bad only if its listed version has changed or it was already found corrupt.
+func (r *copyVerifier) verifyUnread(ctx context.Context, copies []chat.File, areSuspect bool) error {
 	copies = slices.DeleteFunc(slices.Clone(copies), func(c chat.File) bool {
 		_, wasRead := r.isBad[c.Key()]
-		return wasRead || (r.have.encrypted[c.Key()] && r.known.byKey[c.Key()] == nil && !areSuspect)
+		return wasRead || (r.listing.encrypted[c.Key()] && r.crcs.byKey[c.Key()] == nil && !areSuspect)
 	})
 	m, end := startMeter(ctx, "checking earlier copies", copies)
 	defer end()
@@ -155,31 +155,32 @@ func (r *copyReader) read(ctx context.Context, copies []chat.File, areSuspect bo
 	})
 }
 
-func (r *copyReader) verify(ctx context.Context, c chat.File, m *progressMeter) error {
-	raw, err := r.Store.Get(ctx, r.have.name(c.Key()))
+func (r *copyVerifier) verify(ctx context.Context, c chat.File, m *progressMeter) error {
+	raw, err := r.Store.Get(ctx, r.listing.name(c.Key()))
 	if err != nil {
 		return err
 	}
 	defer raw.Close()
-	if !r.have.encrypted[c.Key()] {
+	if !r.listing.encrypted[c.Key()] {
 		return Discard(ctx, c, newVerifyingReader(ctx, c, m.reader(raw)))
 	}
 	got, err := checksumOf(ctx, m.reader(raw))
-	if err == nil && !slices.Contains(r.known.byKey[c.Key()], got.CRC) {
+	if err == nil && !slices.Contains(r.crcs.byKey[c.Key()], got.CRC) {
 		return ErrCorrupt
 	}
 	return err
 }
 
-func (r *copyReader) bad() keySet {
+func (r *copyVerifier) badCopies() keySet {
 	bad := maps.Clone(r.isBad)
 	maps.DeleteFunc(bad, func(_ chat.FileKey, isBad bool) bool { return !isBad })
 	return bad
 }
 
-// findUnusable returns the listed copies of files that Add must replace: those that CheckAttachments has found to be corrupt,
-// and some of those that can never be verified, because a server crashed before it had recorded their checksum.
-func (d Folder) findUnusable(files []chat.File, have folderListing, known *crcTable) keySet {
+// findUnusableCopies returns the listed copies of files that Add must replace: those that CheckAttachments has found to
+// be corrupt, and some of those that can never be verified, because a server crashed before it had recorded their
+// checksum.
+func (d Folder) findUnusableCopies(files []chat.File, have folderListing, known *crcTable) keySet {
 	unusable := keySet{}
 	var unverifiable []chat.File
 	for _, f := range files {

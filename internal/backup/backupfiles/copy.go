@@ -21,7 +21,7 @@ type MissingFile struct {
 	chat.File
 	Why string
 
-	isTemporary bool // a source had a failure that may pass
+	isTemporary bool // a source had a transient failure
 }
 
 // Target stores the contents of one attachment. If reading r fails, it must not keep any partial data.
@@ -52,7 +52,7 @@ func Copy(ctx context.Context, what string, files []chat.File, from Sources, to 
 		workers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(files)) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				f := files[i]
-				failure, err := from.tryEach(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
+				failure, err := from.tryEachSource(ctx, f, func(_ io.ReadCloser, r io.Reader) error {
 					return to(ctx, f, m.reader(r))
 				})
 				if err != nil {

@@ -130,11 +130,11 @@ func (d Folder) matchesCRC(ctx context.Context, name string, crcs []uint32) bool
 	return err == nil && slices.Contains(crcs, got.CRC)
 }
 
-// dropRewritten removes from bad the encrypted copies that another server has just written again. Each encryption
-// produces different bytes, whose checksum is unknown until that server has written its manifest. Copies that it still
-// claims stay in bad with the value false, because they are neither known to be good nor known to be corrupt.
-func (d Folder) dropRewritten(ctx context.Context, bad keySet, have folderListing) error {
-	err := d.readNotes(ctx, claimSuffix, func(note string, key chat.FileKey) error {
+// excuseRewrittenCopies removes from bad the encrypted copies that another server has just rewritten. Each encryption
+// produces different bytes, so their checksum is unknown until that server has written its manifest. Copies that are
+// still in that server's claim file stay in bad with the value false, because their state is unknown.
+func (d Folder) excuseRewrittenCopies(ctx context.Context, bad keySet, have folderListing) error {
+	err := d.readIntentFiles(ctx, claimSuffix, func(note string, key chat.FileKey) error {
 		if bad[key] && have.encrypted[key] && !strings.HasPrefix(path.Base(note), d.Prefix) {
 			bad[key] = false
 		}
@@ -177,19 +177,19 @@ func (d Folder) CheckKeys(ctx context.Context, keys backupcrypt.Identities) (err
 // EncryptedFolderSource is like FolderSource, but for encrypted copies. It looks them up by attachment ID, because computing
 // the full name would require knowing all the recipients.
 func EncryptedFolderSource(name string, p objstore.Store, folder string, keys backupcrypt.Identities) Source {
-	s := &encryptedSource{place: p, folder: folder, keys: keys, listed: map[string]bool{},
-		names: map[chat.FileID][]string{}}
+	s := &encryptedSource{store: p, folder: folder, keys: keys, listedSubfolders: map[string]bool{},
+		namesByID: map[chat.FileID][]string{}}
 	return Source{name, s.get}
 }
 
 type encryptedSource struct {
-	place  objstore.Store
+	store  objstore.Store
 	folder string
 	keys   backupcrypt.Identities
 
-	mu     disk.Mutex      // held while listing
-	listed map[string]bool // subfolders already indexed in names
-	names  map[chat.FileID][]string
+	mu               disk.Mutex      // held while listing
+	listedSubfolders map[string]bool // subfolders already indexed in names
+	namesByID        map[chat.FileID][]string
 
 	// listErr caches the last listing error for remoteBackoff, so that an unreachable bucket doesn't cost one timeout
 	// per attachment.
@@ -200,25 +200,25 @@ type encryptedSource struct {
 func (s *encryptedSource) candidates(ctx context.Context, f chat.File) ([]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.listErr != nil && isStillSkipped(ctx, s.listFailedAt) {
+	if s.listErr != nil && isSourceStillSkipped(ctx, s.listFailedAt) {
 		return nil, s.listErr
 	}
-	if part := path.Dir(attachmentPath(s.folder, f.Key())); !s.listed[part] {
-		entries, err := s.place.List(ctx, part)
+	if part := path.Dir(attachmentPath(s.folder, f.Key())); !s.listedSubfolders[part] {
+		entries, err := s.store.List(ctx, part)
 		if err != nil {
 			s.listErr = err
 			s.listFailedAt = time.Now()
 			return nil, err
 		}
-		s.listed[part] = true
+		s.listedSubfolders[part] = true
 		for _, e := range entries {
 			name, encrypted := strings.CutSuffix(e.Name, encryptedSuffix)
 			if key, ok := chat.ParseFileKey(name); ok && encrypted {
-				s.names[key.ID] = append(s.names[key.ID], path.Join(part, e.Name))
+				s.namesByID[key.ID] = append(s.namesByID[key.ID], path.Join(part, e.Name))
 			}
 		}
 	}
-	return s.names[f.ID], nil
+	return s.namesByID[f.ID], nil
 }
 
 // get opens the decrypted copy of f. If several copies have its ID, some may be encrypted for other keys or belong to
@@ -247,7 +247,7 @@ func (s *encryptedSource) get(ctx context.Context, f chat.File) (io.ReadCloser, 
 }
 
 func (s *encryptedSource) open(ctx context.Context, name string) (io.ReadCloser, error) {
-	raw, err := s.place.Get(ctx, name)
+	raw, err := s.store.Get(ctx, name)
 	if err != nil {
 		return nil, err
 	}

@@ -104,7 +104,7 @@ func TestRewrittenCopyIsUnverified(t *testing.T) {
 	a, _ := encrypting(t, m)
 	mustBackUp(t, a, "1", 1, 2)
 	claimed := a.storedForm(filesOf(1)[0])
-	if err := a.writeNote(t.Context(), "b-1.backup"+claimSuffix, keySet{claimed.Key(): true}); err != nil {
+	if err := a.writeIntentFile(t.Context(), "b-1.backup"+claimSuffix, keySet{claimed.Key(): true}); err != nil {
 		t.Fatal(err)
 	}
 	m.files[a.encryptedName(1)][190]++

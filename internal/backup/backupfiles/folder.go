@@ -51,8 +51,8 @@ type Folder struct {
 
 	// Fits reports whether there is currently space for size more bytes. If it is nil, space is unlimited.
 	Fits func(size int64) bool
-	// Recheck selects the copies that CheckAttachments reads to detect decay, and those that Add replaces among the encrypted
-	// copies whose checksum is unknown. If it is nil, it selects none.
+	// Recheck selects a sample of copies. CheckAttachments reads them to detect bit rot, and Add replaces those that
+	// are encrypted and have no known checksum. If Recheck is nil, the sample is empty.
 	Recheck func([]chat.File) []chat.File
 	// Versions is what earlier calls of CheckAttachments have found. It may be nil.
 	Versions *Versions
@@ -95,11 +95,11 @@ func (d Folder) Add(
 		keys[c.Key()] = true
 	}
 	claim := name + claimSuffix
-	if err := d.writeNote(ctx, claim, keys); err != nil {
+	if err := d.writeIntentFile(ctx, claim, keys); err != nil {
 		return nil, err
 	}
-	_ = d.clearNotes(ctx, claim) // a location that refuses deletions must still get backups, and Sweep reports the error
-	err := d.readNotes(ctx, noticeSuffix, func(note string, key chat.FileKey) error {
+	_ = d.clearIntentFiles(ctx, claim) // Sweep reports the error, which must not block the backup
+	err := d.readIntentFiles(ctx, noticeSuffix, func(note string, key chat.FileKey) error {
 		if keys[key] && path.Base(note) != d.Prefix+noticeSuffix { // this server's own notice is obsolete
 			return fmt.Errorf(
 				"another server is deleting file %d, which this backup needs. If that server is permanently lost, delete %s in the backup location",
@@ -126,7 +126,7 @@ func (d Folder) Add(
 
 // copyMissing performs step 3 of Add. For an encrypted backup, it also writes the manifest.
 func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File, from Sources) ([]MissingFile, error) {
-	if known, isCovered := d.baseCovers(ctx, files); isCovered {
+	if known, isCovered := d.baseBackupHasAll(ctx, files); isCovered {
 		if d.Recipients == nil {
 			return nil, nil
 		}
@@ -140,7 +140,7 @@ func (d Folder) copyMissing(ctx context.Context, name string, files []chat.File,
 	if err != nil {
 		return nil, err
 	}
-	decayed := d.findUnusable(files, have, known)
+	decayed := d.findUnusableCopies(files, have, known)
 	wanted := slices.DeleteFunc(slices.Clone(files), func(f chat.File) bool {
 		c := d.storedForm(f)
 		return have.has(c) && !decayed[c.Key()]
@@ -191,11 +191,11 @@ func (d Folder) copyWhatFits(
 // Sweep deletes unreferenced attachments and anything left by crashes. It must not run concurrently with this server's
 // Add.
 func (d Folder) Sweep(ctx context.Context) (err error) {
-	if err := d.clearNotes(ctx, ""); err != nil {
+	if err := d.clearIntentFiles(ctx, ""); err != nil {
 		return err
 	}
 	have, err := d.list(ctx)
-	if err != nil || len(have.entries)+len(have.drafts) == 0 {
+	if err != nil || len(have.entries)+len(have.unfinishedCopies) == 0 {
 		return err
 	}
 	doomed := keySet{}
@@ -206,15 +206,15 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 	var unsure error // why possibly unreferenced copies were kept
 	defer func() { err = cmp.Or(err, unsure) }()
 	spare := func() error {
-		err := d.readNotes(ctx, claimSuffix, func(_ string, key chat.FileKey) error {
+		err := d.readIntentFiles(ctx, claimSuffix, func(_ string, key chat.FileKey) error {
 			delete(doomed, key)
-			delete(have.drafts, key)
+			delete(have.unfinishedCopies, key)
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		unread, err := d.keepReferenced(ctx, doomed, have, read)
+		unread, err := d.excludeReferenced(ctx, doomed, have, read)
 		for key := range doomed {
 			if unread != nil && (have.encrypted[key] || !errors.Is(unread, ErrNoManifest)) {
 				delete(doomed, key)
@@ -223,23 +223,23 @@ func (d Folder) Sweep(ctx context.Context) (err error) {
 		}
 		return err
 	}
-	if err := spare(); err != nil || len(doomed)+len(have.drafts) == 0 {
+	if err := spare(); err != nil || len(doomed)+len(have.unfinishedCopies) == 0 {
 		return err
 	}
 	notice := d.Prefix + noticeSuffix
-	if err := d.writeNote(ctx, notice, doomed); err != nil {
+	if err := d.writeIntentFile(ctx, notice, doomed); err != nil {
 		return err
 	}
 	defer func() {
 		if failed := d.Store.Remove(ctx, path.Join(notesFolder, notice)); failed != nil {
-			// An empty notice doesn't block the other servers.
-			err = cmp.Or(err, errors.Join(failed, d.writeNote(ctx, notice, nil)))
+			// Empty the notice, so that it doesn't block the other servers.
+			err = cmp.Or(err, errors.Join(failed, d.writeIntentFile(ctx, notice, nil)))
 		}
 	}()
 	if err := spare(); err != nil {
 		return err
 	}
-	names := slices.Concat(slices.Collect(maps.Values(have.drafts))...)
+	names := slices.Concat(slices.Collect(maps.Values(have.unfinishedCopies))...)
 	for key := range doomed {
 		names = append(names, have.name(key))
 	}
@@ -263,9 +263,9 @@ func (e *UnreadableBackupError) Error() string {
 
 func (e *UnreadableBackupError) Unwrap() error { return e.Err }
 
-// keepReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and adds
-// the ones it reads to that set. unread is an UnreadableBackupError if the references of a backup are unknown.
-func (d Folder) keepReferenced(
+// excludeReferenced removes from doomed every attachment that a backup references. It skips the backups in read, and
+// adds the ones it reads to that set. unread is an UnreadableBackupError if the references of a backup are unknown.
+func (d Folder) excludeReferenced(
 	ctx context.Context, doomed keySet, have folderListing, read map[objstore.Entry]bool,
 ) (unread, err error) {
 	lacking := map[chat.FileID]bool{}
@@ -286,7 +286,7 @@ func (d Folder) keepReferenced(
 				again = true // the backup may have been renamed
 			case errors.Is(err, ErrNoManifest):
 				unread = cmp.Or[error](unread, &UnreadableBackupError{e.Name, err})
-			case errors.Is(err, objstore.ErrArchived): // this takes precedence, because it may need unencrypted copies
+			case errors.Is(err, objstore.ErrArchived): // takes precedence: that backup may need unencrypted copies
 				unread = &UnreadableBackupError{e.Name, objstore.ErrArchived}
 			case err != nil:
 				return nil, fmt.Errorf("find the files that %s needs: %w", e.Name, err)
@@ -314,9 +314,9 @@ func (d Folder) HasFiles(ctx context.Context) bool {
 // folderListing indexes the contents of the attachment folder. Files whose names aren't attachment keys don't belong to
 // Parley and are ignored.
 type folderListing struct {
-	entries   map[chat.FileKey]objstore.Entry
-	encrypted keySet
-	drafts    map[chat.FileKey][]string // paths of unfinished copies
+	entries          map[chat.FileKey]objstore.Entry
+	encrypted        keySet
+	unfinishedCopies map[chat.FileKey][]string // paths of unfinished copies
 }
 
 func (l folderListing) name(key chat.FileKey) string {
@@ -336,7 +336,7 @@ func (l folderListing) add(folder, name string, e objstore.Entry) {
 	whole := path.Join(folder, name)
 	if final, isDraft := objstore.ParseTempName(name); isDraft {
 		if key, ok := chat.ParseFileKey(strings.TrimSuffix(final, encryptedSuffix)); ok {
-			l.drafts[key] = append(l.drafts[key], whole)
+			l.unfinishedCopies[key] = append(l.unfinishedCopies[key], whole)
 		}
 		return
 	}
@@ -384,7 +384,8 @@ func (d Folder) list(ctx context.Context) (folderListing, error) {
 
 type keySet map[chat.FileKey]bool
 
-// maxListBytes limits a note or a manifest. It is enough for twice as many attachments as a cluster can have.
+// maxListBytes limits the size of an intent file or a manifest. It is enough for twice as many attachments as a cluster
+// can have.
 const maxListBytes = 256 << 20
 
 func (d Folder) readAll(ctx context.Context, name string) ([]byte, error) {
@@ -405,8 +406,8 @@ func (d Folder) readAll(ctx context.Context, name string) ([]byte, error) {
 	return data, nil
 }
 
-// writeNote writes a claim or a notice, with one key per line.
-func (d Folder) writeNote(ctx context.Context, name string, keys keySet) error {
+// writeIntentFile writes a claim or a notice, with one key per line.
+func (d Folder) writeIntentFile(ctx context.Context, name string, keys keySet) error {
 	var text bytes.Buffer
 	for key := range keys {
 		fmt.Fprintln(&text, key)
@@ -414,8 +415,8 @@ func (d Folder) writeNote(ctx context.Context, name string, keys keySet) error {
 	return d.Store.Put(ctx, path.Join(notesFolder, name), int64(text.Len()), &text)
 }
 
-// readNotes calls visit for each key in the claims or in the notices, depending on suffix.
-func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note string, key chat.FileKey) error) error {
+// readIntentFiles calls visit for each key in the claims or in the notices, depending on suffix.
+func (d Folder) readIntentFiles(ctx context.Context, suffix string, visit func(note string, key chat.FileKey) error) error {
 	entries, err := d.Store.List(ctx, notesFolder)
 	if err != nil {
 		return err
@@ -442,8 +443,9 @@ func (d Folder) readNotes(ctx context.Context, suffix string, visit func(note st
 	return nil
 }
 
-// clearNotes deletes the claims and notices left by this server's earlier runs and by removed servers, except for keep.
-func (d Folder) clearNotes(ctx context.Context, keep string) error {
+// clearIntentFiles deletes the claims and notices left by this server's earlier runs and by removed servers, except for
+// keep.
+func (d Folder) clearIntentFiles(ctx context.Context, keep string) error {
 	entries, err := d.Store.List(ctx, notesFolder)
 	for _, e := range entries {
 		if name := strings.TrimPrefix(e.Name, "."); (strings.HasPrefix(name, d.Prefix) && e.Name != keep) ||

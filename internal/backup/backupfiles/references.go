@@ -9,8 +9,8 @@ import (
 // Listing the attachment folder of a bucket costs requests in proportion to its size, but most backups reference the
 // same attachments as the one before. Comparing the two lists takes a constant number of requests.
 
-// References is the set of copies that a backup references. A copy's value is false if the attachment was lost, in
-// which case the folder need not have it.
+// References is the set of attachment copies that a backup refers to. The value is false for a lost attachment, which
+// the folder need not contain.
 type References map[chat.FileKey]bool
 
 func referencesTo(copies []chat.File) References {
@@ -30,8 +30,8 @@ func (d Folder) ReferencesOf(ctx context.Context, name string) References {
 	return referencesTo(copies)
 }
 
-// Covers reports whether r keeps every copy that other keeps, and needs every copy that other needs. It returns false
-// if either is nil.
+// Covers reports whether r refers to every copy that other refers to, and requires every copy that other requires. It
+// returns false if either is nil.
 func (r References) Covers(other References) bool {
 	for key, isNeeded := range other {
 		if isStored, has := r[key]; !has || (isNeeded && !isStored) {
@@ -41,11 +41,11 @@ func (r References) Covers(other References) bool {
 	return r != nil && other != nil
 }
 
-// baseCovers reports whether d.Base has all of the files, and returns the checksums of its encrypted copies.
+// baseBackupHasAll reports whether d.Base has all of the files, and returns the checksums of its encrypted copies.
 //
 // It must be called after step 2 of Add. If the base still exists then, no Sweep of any release has deleted its
 // attachments, and from then on the claim protects them.
-func (d Folder) baseCovers(ctx context.Context, files []chat.File) (*crcTable, bool) {
+func (d Folder) baseBackupHasAll(ctx context.Context, files []chat.File) (*crcTable, bool) {
 	if d.Base == "" {
 		return nil, false
 	}

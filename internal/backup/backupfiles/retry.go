@@ -8,10 +8,10 @@ import (
 	"parley/core/chat"
 )
 
-// A scheduled backup can leave an attachment to the next one, but a restore has no second chance. It therefore waits out
-// a short outage of its sources.
+// A scheduled backup can leave a missing attachment to the next backup, but a restore runs only once. A restore
+// therefore retries during a short outage of its attachment sources.
 
-// retryPauses are the pauses between rounds that copy nothing. The last such round ends the retries.
+// retryPauses are the delays after successive rounds that copy nothing. The retries end when the list is used up.
 var retryPauses = []time.Duration{time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second}
 
 // CopyWithRetries is like Copy, but tries again to copy the attachments whose sources had a temporary failure.
@@ -19,7 +19,7 @@ func CopyWithRetries(ctx context.Context, what string, files []chat.File, from S
 	var lost []MissingFile
 	idleRounds := 0
 	for round := 0; ; round++ {
-		missing, err := Copy(context.WithValue(ctx, roundKey{}, time.Now()), what, files, from, to)
+		missing, err := Copy(context.WithValue(ctx, roundStartKey{}, time.Now()), what, files, from, to)
 		if len(missing) < len(files) {
 			idleRounds = 0
 		}
@@ -47,11 +47,12 @@ func CopyWithRetries(ctx context.Context, what string, files []chat.File, from S
 	}
 }
 
-// roundKey is the context key of the time at which a round of CopyWithRetries began.
-type roundKey struct{}
+// roundStartKey is the context key of the time at which a round of CopyWithRetries began.
+type roundStartKey struct{}
 
-// isStillSkipped reports whether a source that failed at the given time is skipped. Each round tries it again.
-func isStillSkipped(ctx context.Context, failedAt time.Time) bool {
-	round, _ := ctx.Value(roundKey{}).(time.Time)
+// isSourceStillSkipped reports whether a source that failed at the given time should still be skipped. Each new round of
+// CopyWithRetries tries the source again.
+func isSourceStillSkipped(ctx context.Context, failedAt time.Time) bool {
+	round, _ := ctx.Value(roundStartKey{}).(time.Time)
 	return time.Since(failedAt) < remoteBackoff && !failedAt.Before(round)
 }

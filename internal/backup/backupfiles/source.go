@@ -48,12 +48,12 @@ const NoCopy = "no copy was found"
 func (sources Sources) readFirstValid(
 	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
 ) (why string, err error) {
-	failure, err := sources.tryEach(ctx, f, use)
+	failure, err := sources.tryEachSource(ctx, f, use)
 	return failure.Why, err
 }
 
-// tryEach implements readFirstValid. The failure's Why is empty if a copy is valid.
-func (sources Sources) tryEach(
+// tryEachSource implements readFirstValid. The failure's Why is empty if a copy is valid.
+func (sources Sources) tryEachSource(
 	ctx context.Context, f chat.File, use func(raw io.ReadCloser, r io.Reader) error,
 ) (failure MissingFile, err error) {
 	var faults []string
@@ -161,7 +161,7 @@ type remoteFailure struct {
 }
 
 func (s *remoteSource) open(ctx context.Context, f chat.File) (io.ReadCloser, error) {
-	if last := s.lastFailure.Load(); last != nil && last.count >= maxRemoteFailures && isStillSkipped(ctx, last.at) {
+	if last := s.lastFailure.Load(); last != nil && last.count >= maxRemoteFailures && isSourceStillSkipped(ctx, last.at) {
 		return nil, last.err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -17,15 +17,15 @@ import (
 // a nil pointer remembers nothing.
 type Versions struct {
 	byPath map[uint64]uint64
-	// IsEdited is set by each change, and Findings counts the copies that have turned out to be corrupt.
+	// IsEdited is set by every change. Findings counts the copies that were found to be corrupt.
 	IsEdited bool
 	Findings int
 }
 
-// corruptVersion stands in for the version of a corrupt copy.
+// corruptVersion is stored instead of the version of a corrupt copy.
 const corruptVersion = 0
 
-func hashOf(text string) uint64 {
+func shortHash(text string) uint64 {
 	sum := sha256.Sum256([]byte(text))
 	return binary.BigEndian.Uint64(sum[:])
 }
@@ -48,17 +48,17 @@ func DecodeVersions(data []byte) *Versions {
 	return v
 }
 
-// follow adds the copies that are new in a listing, and forgets those that are gone or archived.
-func (v *Versions) follow(store objstore.Store, have folderListing) {
+// syncWithListing adds the copies that are new in a listing, and forgets those that are gone or archived.
+func (v *Versions) syncWithListing(store objstore.Store, have folderListing) {
 	if v == nil {
 		return
 	}
 	next := make(map[uint64]uint64, len(have.entries))
 	for key, e := range have.entries {
-		path := hashOf(store.Path(have.name(key)))
+		path := shortHash(store.Path(have.name(key)))
 		version, isKnown := v.byPath[path]
 		if !isKnown {
-			version = hashOf(e.Version)
+			version = shortHash(e.Version)
 		}
 		if !e.IsArchived {
 			next[path] = version
@@ -70,7 +70,7 @@ func (v *Versions) follow(store objstore.Store, have folderListing) {
 
 func (v *Versions) lookUp(store objstore.Store, have folderListing, key chat.FileKey) (version uint64, isKnown bool) {
 	if v != nil {
-		version, isKnown = v.byPath[hashOf(store.Path(have.name(key)))]
+		version, isKnown = v.byPath[shortHash(store.Path(have.name(key)))]
 	}
 	return version, isKnown
 }
@@ -78,7 +78,7 @@ func (v *Versions) lookUp(store objstore.Store, have folderListing, key chat.Fil
 // isSuspect reports whether a copy has changed or is corrupt.
 func (v *Versions) isSuspect(store objstore.Store, have folderListing, key chat.FileKey) bool {
 	version, isKnown := v.lookUp(store, have, key)
-	return isKnown && version != hashOf(have.entries[key].Version)
+	return isKnown && version != shortHash(have.entries[key].Version)
 }
 
 func (v *Versions) hasSuspects(store objstore.Store, have folderListing) bool {
@@ -100,12 +100,12 @@ func (v *Versions) record(store objstore.Store, have folderListing, key chat.Fil
 	before, isKnown := v.lookUp(store, have, key)
 	version := uint64(corruptVersion)
 	if isIntact {
-		version = hashOf(have.entries[key].Version)
+		version = shortHash(have.entries[key].Version)
 	}
 	if !isKnown || version == before {
 		return
 	}
-	v.byPath[hashOf(store.Path(have.name(key)))] = version
+	v.byPath[shortHash(store.Path(have.name(key)))] = version
 	v.IsEdited = true
 	if !isIntact {
 		v.Findings++

@@ -23,11 +23,11 @@ import (
 // Archive reads the segments and attachments in a backup location, for one command.
 type Archive struct {
 	*Catalog
-	ctx     context.Context
-	dest    objstore.Store
-	keys    backupcrypt.Identities
-	surveys []*FolderSummary
-	points  map[chainIndex]RestorePoint // the results of pointAt
+	ctx             context.Context
+	store           objstore.Store
+	keys            backupcrypt.Identities
+	folderSummaries []*FolderSummary
+	points          map[chainIndex]RestorePoint // the results of pointAt
 }
 
 type chainIndex struct {
@@ -39,15 +39,15 @@ type chainIndex struct {
 func OpenArchive(
 	ctx context.Context, p objstore.Store, keys backupcrypt.Identities, servers []ServerID, backups []Backup,
 ) (*Archive, error) {
-	a := &Archive{ctx: ctx, dest: p, keys: keys, points: map[chainIndex]RestorePoint{}}
+	a := &Archive{ctx: ctx, store: p, keys: keys, points: map[chainIndex]RestorePoint{}}
 	for _, server := range servers {
 		s, err := SummarizeFolder(ctx, p, server, Head{})
 		if err != nil {
 			return nil, err
 		}
-		a.surveys = append(a.surveys, s)
+		a.folderSummaries = append(a.folderSummaries, s)
 	}
-	a.Catalog = newCatalog(backups, a.surveys, a)
+	a.Catalog = newCatalog(backups, a.folderSummaries, a)
 	return a, nil
 }
 
@@ -63,7 +63,7 @@ func (e *SegmentError) Error() string { return "segment " + e.Path + ": " + e.Er
 
 func (e *SegmentError) Unwrap() error { return e.Err }
 
-// chainSegment is a segment in a chain.
+// chainSegment is a segment together with its path in the backup location.
 type chainSegment struct {
 	listedSegment
 	path string
@@ -76,7 +76,7 @@ func (a *Archive) segmentsOf(ctx context.Context, t *Chain, after uint64, date i
 			if st.To.Index <= after || st.Date < date {
 				continue
 			}
-			l, err := listSubfolder(ctx, a.dest, t.Server, st.Subfolder)
+			l, err := listSubfolder(ctx, a.store, t.Server, st.Subfolder)
 			segments, start := l.segmentsIn(st)
 			if err == nil && start != st.From && start.Index > after {
 				err = fmt.Errorf("the segments up to index %d have just been deleted", start.Index)
@@ -94,8 +94,9 @@ func (a *Archive) segmentsOf(ctx context.Context, t *Chain, after uint64, date i
 	}
 }
 
-// segmentsIn returns the segments of a span in log order, and the link before them, which is st.From unless some
-// have been deleted. It follows the links backwards, because a subfolder can fork.
+// segmentsIn returns the segments of a span in log order, and the log entry before the first one. That entry is st.From
+// unless some segments have been deleted. It follows the segments backwards, because the history in a subfolder can
+// fork.
 func (l subfolderListing) segmentsIn(st Span) (found []listedSegment, start Link) {
 	start = st.To
 	for _, n := range slices.Backward(l.segments) {
@@ -114,7 +115,7 @@ func (a *Archive) read(ctx context.Context, l chainSegment) (s *segment, err err
 			err = &SegmentError{l.path, l.From.Index, l.To.Index, err}
 		}
 	}()
-	r, err := a.dest.Get(ctx, l.path)
+	r, err := a.store.Get(ctx, l.path)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +155,7 @@ func (a *Archive) pointAt(t *Chain, index uint64) (RestorePoint, error) {
 	return RestorePoint{}, ErrOutOfRange
 }
 
-func (a *Archive) cutAt(t *Chain, base RestorePoint, date int64) (RestorePoint, error) {
+func (a *Archive) lastPointBefore(t *Chain, base RestorePoint, date int64) (RestorePoint, error) {
 	for l, err := range a.segmentsOf(a.ctx, t, base.Index, date+1) {
 		if err != nil {
 			return RestorePoint{}, err
@@ -182,8 +183,8 @@ const (
 	slotBytes  = 128 << 10
 )
 
-// fetch downloads the segments of a route in parallel, and calls use with each in log order.
-func (a *Archive) fetch(route RestorePath, use func(*segment) error) error {
+// fetchSegments downloads the segments of a route in parallel, and calls use with each in log order.
+func (a *Archive) fetchSegments(route RestorePath, use func(*segment) error) error {
 	type download struct {
 		done    chan struct{}
 		slots   int
@@ -229,8 +230,9 @@ func (a *Archive) fetch(route RestorePath, use func(*segment) error) error {
 	return shrinkTo(0)
 }
 
-// Attachments returns sources for the copies of files that any server of a cluster has shipped. Branches can use the
-// same ID for different files, so there is a source for the first copy of each ID, one for the second, and so on.
+// Attachments returns sources for the attachments that any server of a cluster has uploaded. Different branches can use
+// the same ID for different files, so the first source has the first copy of each ID, the second source has the second
+// copy, and so on.
 func (a *Archive) Attachments(name, cluster string, files []chat.File) (backupfiles.Sources, error) {
 	copies, isMissing, err := a.findAttachments(cluster, files)
 	if err != nil {
@@ -268,12 +270,12 @@ func (a *Archive) findAttachments(
 		copies[f.ID] = nil
 	}
 	defer progress.From(a.ctx).Start("finding the attachments", 0, progress.Items)()
-	for _, s := range a.surveys {
+	for _, s := range a.folderSummaries {
 		if len(files) == 0 || s.Server.Cluster() != cluster {
 			continue
 		}
 		for _, r := range s.Subfolders {
-			l, err := listSubfolder(a.ctx, a.dest, s.Server, r.Subfolder)
+			l, err := listSubfolder(a.ctx, a.store, s.Server, r.Subfolder)
 			if err != nil {
 				return nil, nil, err
 			}
@@ -290,7 +292,7 @@ func (a *Archive) findAttachments(
 }
 
 func (a *Archive) openAttachment(ctx context.Context, path string) (io.ReadCloser, error) {
-	raw, err := a.dest.Get(ctx, path)
+	raw, err := a.store.Get(ctx, path)
 	if err != nil {
 		return nil, err
 	}

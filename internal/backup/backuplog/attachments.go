@@ -18,9 +18,9 @@ import (
 	"parley/internal/sys/disk"
 )
 
-// An attachment is normally encrypted on its way from the server's disk to the backup location. Servers delete an
-// erased attachment after five minutes, so one that has waited for spoolAfter is encrypted into the spool if it fits.
-// If it is gone before either succeeds, an empty object records that it is missing.
+// An attachment is normally encrypted while it is uploaded from the server's disk. Servers delete an erased attachment
+// after five minutes, so one that has waited for spoolAfter is encrypted into the spool instead, if it fits. If the
+// attachment is deleted before either succeeds, an empty object records that it is missing.
 
 const (
 	spoolAfter = time.Minute
@@ -28,19 +28,21 @@ const (
 	giveUpAfter = time.Hour
 )
 
-func (s *Shipper) listAttachments() ([]item, error) {
-	return s.list(s.attachments, func(st *state) *backlog { return &st.attachments })
+func (s *Shipper) listAttachments() ([]spoolItem, error) {
+	return s.listQueue(s.attachments, func(st *shipperState) *backlog { return &st.attachments })
 }
 
 // copyAttachments uploads the queued attachments. One that can't be read doesn't delay the others.
 func (s *Shipper) copyAttachments(ctx context.Context) (err error) {
-	defer func() { s.report("copy an attachment", err, func(st *state) *error { return &st.copyErr }) }()
+	defer func() {
+		s.recordResult("copy an attachment", err, func(st *shipperState) *error { return &st.copyErr })
+	}()
 	items, err := s.listAttachments()
 	if err != nil || len(items) == 0 {
-		clear(s.overtaken)
+		clear(s.lateUploads)
 		return err
 	}
-	origins, err := s.sweepOrigins()
+	origins, err := s.deleteOrphanedOrigins()
 	if err != nil {
 		return err
 	}
@@ -58,19 +60,20 @@ func (s *Shipper) copyAttachments(ctx context.Context) (err error) {
 			_, _ = s.listAttachments() // publish the progress so far
 		}
 	}
-	_, _ = s.sweepOrigins() // the next call tries again
+	_, _ = s.deleteOrphanedOrigins() // the next call tries again
 	_, unlisted := s.listAttachments()
 	return cmp.Or(err, unreadable, unlisted, s.attachments.disk.Sync(s.attachments.dir))
 }
 
-// sweepOrigins deletes the origins whose attachment has left the queue, and returns the others by their Seq.
-func (s *Shipper) sweepOrigins() (map[uint64][]item, error) {
+// deleteOrphanedOrigins deletes the origin markers of attachments that have left the queue, and returns the remaining
+// markers by Seq.
+func (s *Shipper) deleteOrphanedOrigins() (map[uint64][]spoolItem, error) {
 	items, err := s.attachments.listAll()
 	isQueued := map[uint64]bool{}
 	for _, it := range items {
 		isQueued[it.Seq] = isQueued[it.Seq] || it.State != origin
 	}
-	origins := map[uint64][]item{}
+	origins := map[uint64][]spoolItem{}
 	for _, it := range items {
 		if it.State == origin && isQueued[it.Seq] {
 			origins[it.Seq] = append(origins[it.Seq], it)
@@ -81,31 +84,31 @@ func (s *Shipper) sweepOrigins() (map[uint64][]item, error) {
 	return origins, err
 }
 
-func (s *Shipper) copyAttachment(ctx context.Context, it item, origins []item, from backupfiles.Sources) error {
+func (s *Shipper) copyAttachment(ctx context.Context, it spoolItem, origins []spoolItem, from backupfiles.Sources) error {
 	to, err := s.destination()
 	if err != nil {
 		return err
 	}
-	upload := func(it item, r io.Reader) error {
+	upload := func(it spoolItem, r io.Reader) error {
 		sum := md5.New()
 		if err := to.Put(ctx, s.server.path(it.Subfolder, it.Object), it.Size, io.TeeReader(r, sum)); err != nil {
 			return err
 		}
-		s.receipts.add(to, it.Subfolder, receipt{Name: it.Object, Size: it.Size, MD5: fmt.Sprintf("%x", sum.Sum(nil))})
+		s.receipts.add(to, it.Subfolder, uploadReceipt{Name: it.Object, Size: it.Size, MD5: fmt.Sprintf("%x", sum.Sum(nil))})
 		if name, _ := parseAttachmentName(it.Object); name.IsMissing {
-			s.update(func(st *state) { st.doubts++ })
+			s.updateState(func(st *shipperState) { st.suspectUploads++ })
 		}
 		return nil
 	}
 	if it.State == wanted {
-		return s.encryptAttachment(ctx, it, from, func(object item, r io.Reader) error {
+		return s.encryptAttachment(ctx, it, from, func(object spoolItem, r io.Reader) error {
 			err := upload(object, r)
 			if err == nil && time.Since(time.UnixMilli(it.Since)) >= spoolAfter {
-				s.overtaken[s.server.path(object.Subfolder, object.Object)] = true
+				s.lateUploads[s.server.path(object.Subfolder, object.Object)] = true
 			}
 			return err
 		})
-	} else if s.overtaken[s.server.path(it.Subfolder, it.Object)] {
+	} else if s.lateUploads[s.server.path(it.Subfolder, it.Object)] {
 		return s.attachments.remove(it)
 	}
 	f, err := s.attachments.disk.Open(s.attachments.path(it), os.O_RDONLY)
@@ -113,7 +116,7 @@ func (s *Shipper) copyAttachment(ctx context.Context, it item, origins []item, f
 		return err
 	}
 	if want, isIntact := checkSpooled(f, it, origins); !isIntact {
-		return errors.Join(f.Close(), s.replaceSpooled(it, want))
+		return errors.Join(f.Close(), s.replaceCorruptAttachment(it, want))
 	}
 	if err := errors.Join(upload(it, io.NewSectionReader(f, 0, it.Size)), f.Close()); err != nil {
 		return err
@@ -121,9 +124,10 @@ func (s *Shipper) copyAttachment(ctx context.Context, it item, origins []item, f
 	return s.attachments.remove(it)
 }
 
-// checkSpooled compares a spooled attachment with its origins, and returns the item that it was made from. Version 0.8
-// recorded no origin, in which case only the size is checked and the result has no State.
-func checkSpooled(f disk.File, it item, origins []item) (want item, isIntact bool) {
+// checkSpooled verifies a spooled attachment against the checksum in its origin marker, and returns the queue item from
+// which it was made. Version 0.8 wrote no such marker. In that case only the size is checked, and the result has no
+// State.
+func checkSpooled(f disk.File, it spoolItem, origins []spoolItem) (want spoolItem, isIntact bool) {
 	sum := md5.New()
 	size, err := io.Copy(sum, io.NewSectionReader(f, 0, it.Size+1))
 	name, _ := parseAttachmentName(it.Object)
@@ -131,21 +135,22 @@ func checkSpooled(f disk.File, it item, origins []item) (want item, isIntact boo
 	for _, o := range origins {
 		text, recorded, _ := strings.Cut(o.Object, ".")
 		if key, _ := chat.ParseFileKey(text); key.ID == name.ID && o.Subfolder == it.Subfolder && !name.IsMissing {
-			want = item{o.Seq, o.Since, o.Size, o.Subfolder, text, wanted}
+			want = spoolItem{o.Seq, o.Since, o.Size, o.Subfolder, text, wanted}
 			matches = matches || recorded == fmt.Sprintf("%x", sum.Sum(nil))
 		}
 	}
 	return want, err == nil && size == it.Size && (matches || want.State != wanted)
 }
 
-// replaceSpooled replaces a corrupt attachment in the spool with its origin, or else records that it is missing.
-func (s *Shipper) replaceSpooled(corrupt, want item) (err error) {
+// replaceCorruptAttachment handles a corrupt attachment in the spool. It queues the attachment to be read from the
+// server's disk again or, if that is impossible, records that it is missing.
+func (s *Shipper) replaceCorruptAttachment(corrupt, want spoolItem) (err error) {
 	name, _ := parseAttachmentName(corrupt.Object)
 	s.log.Error("an attachment in the spool of continuous backup is corrupt: check the server's disk", "file", name.ID)
 	if want.State == wanted {
 		err = s.attachments.putEmpty(want)
 	} else if !name.IsMissing {
-		err = s.recordMissing(corrupt, name, backupfiles.NoCopy)
+		err = s.recordMissingAttachment(corrupt, name, backupfiles.NoCopy)
 	}
 	if err != nil {
 		return err
@@ -154,10 +159,11 @@ func (s *Shipper) replaceSpooled(corrupt, want item) (err error) {
 	return s.attachments.remove(corrupt)
 }
 
-// spool adds the ciphertext of a wanted attachment to the queue, together with its origin.
-func (s *Shipper) spool(want, object item, ciphertext io.Reader) error {
+// spoolAttachment adds an attachment's ciphertext to the queue, together with an origin marker that records its
+// checksum.
+func (s *Shipper) spoolAttachment(want, object spoolItem, ciphertext io.Reader) error {
 	sum := md5.New()
-	return s.attachments.putThen(object, io.TeeReader(ciphertext, sum), func() error {
+	return s.attachments.putWithCallback(object, io.TeeReader(ciphertext, sum), func() error {
 		want.State = origin
 		want.Object += fmt.Sprintf(".%x", sum.Sum(nil))
 		return s.attachments.putEmpty(want)
@@ -166,9 +172,9 @@ func (s *Shipper) spool(want, object item, ciphertext io.Reader) error {
 
 var errUnreadable = errors.New("it cannot be read")
 
-// encryptAttachment passes the object for a wanted attachment to put, and then removes the attachment from the queue.
+// encryptAttachment encrypts a queued attachment and passes it to put. It then removes the attachment from the queue.
 func (s *Shipper) encryptAttachment(
-	ctx context.Context, want item, from backupfiles.Sources, put func(item, io.Reader) error,
+	ctx context.Context, want spoolItem, from backupfiles.Sources, put func(spoolItem, io.Reader) error,
 ) error {
 	key, isValid := chat.ParseFileKey(want.Object)
 	if _, err := s.attachments.disk.Stat(s.attachments.path(want)); errors.Is(err, fs.ErrNotExist) {
@@ -176,12 +182,12 @@ func (s *Shipper) encryptAttachment(
 	} else if !isValid {
 		return s.attachments.remove(want)
 	}
-	to, err := backupcrypt.ParseRecipients(s.snapshot().recipients)
+	to, err := backupcrypt.ParseRecipients(s.currentState().recipients)
 	if err != nil {
-		return s.dropIfOff(want)
+		return s.dropAttachmentIfDisabled(want)
 	}
 	name := attachmentName{Index: want.Seq, ID: key.ID}
-	object := item{want.Seq, want.Since, to.Size(want.Size), want.Subfolder, name.String(), ready}
+	object := spoolItem{want.Seq, want.Since, to.Size(want.Size), want.Subfolder, name.String(), ready}
 	file := chat.File{ID: key.ID, Sum: key.Sum, Size: want.Size, State: chat.FileStored}
 	missing, err := backupfiles.Copy(ctx, "", []chat.File{file}, from,
 		func(_ context.Context, _ chat.File, plain io.Reader) error {
@@ -192,7 +198,7 @@ func (s *Shipper) encryptAttachment(
 			return put(object, r)
 		})
 	if err == nil && len(missing) > 0 {
-		err = s.recordMissing(object, name, missing[0].Why)
+		err = s.recordMissingAttachment(object, name, missing[0].Why)
 	}
 	if err != nil {
 		return err
@@ -200,16 +206,17 @@ func (s *Shipper) encryptAttachment(
 	return s.attachments.remove(want)
 }
 
-// dropIfOff handles an attachment that was queued before a restart, while the recipients are still unknown.
-func (s *Shipper) dropIfOff(want item) error {
-	if st := s.snapshot(); st.hasBegun && st.head.Series == "" {
+// dropAttachmentIfDisabled handles an attachment that was queued before a restart, while the encryption keys are still
+// unknown. It drops the attachment if continuous backup has been turned off.
+func (s *Shipper) dropAttachmentIfDisabled(want spoolItem) error {
+	if st := s.currentState(); st.hasTapStarted && st.head.Series == "" {
 		return s.attachments.remove(want)
 	}
 	return fmt.Errorf("%w before the server knows the setting %s", errUnreadable, backupcrypt.Setting)
 }
 
-// recordMissing queues the record of a missing attachment, unless a copy may still appear.
-func (s *Shipper) recordMissing(object item, name attachmentName, why string) error {
+// recordMissingAttachment queues an empty object that marks an attachment as missing, unless a copy may still appear.
+func (s *Shipper) recordMissingAttachment(object spoolItem, name attachmentName, why string) error {
 	if why != backupfiles.NoCopy && time.Since(time.UnixMilli(object.Since)) < giveUpAfter {
 		return fmt.Errorf("file %d: %w: %s", name.ID, errUnreadable, why)
 	}
@@ -220,7 +227,7 @@ func (s *Shipper) recordMissing(object item, name attachmentName, why string) er
 		return err
 	}
 	s.log.Warn("continuous backup is missing an attachment", "file", name.ID, "why", why)
-	s.update(func(st *state) { st.missing++ })
+	s.updateState(func(st *shipperState) { st.missingAttachments++ })
 	wake(s.attachmentsQueued)
 	return nil
 }
@@ -233,12 +240,12 @@ func (s *Shipper) keepSpoolingAttachments(ctx context.Context) {
 		select {
 		case <-tick.C:
 		case <-retries:
-			s.receipts.retry()
+			s.receipts.retryUnsaved()
 			continue
 		case <-ctx.Done():
 			return
 		}
-		if s.snapshot().attachments.Count > 0 {
+		if s.currentState().attachments.Count > 0 {
 			s.spoolAttachments(ctx, time.Now().Add(-spoolAfter))
 		}
 	}
@@ -255,7 +262,8 @@ func (s *Shipper) spoolAttachments(ctx context.Context, before time.Time) {
 		isOld := it.State == wanted && it.Since <= before.UnixMilli()
 		if isOld && ctx.Err() == nil && s.attachments.fits(used, it.Size) {
 			used += it.Size
-			_ = s.encryptAttachment(ctx, it, from, func(object item, r io.Reader) error { return s.spool(it, object, r) })
+			_ = s.encryptAttachment(ctx, it, from,
+				func(object spoolItem, r io.Reader) error { return s.spoolAttachment(it, object, r) })
 			wake(s.attachmentsQueued)
 		}
 	}

@@ -9,8 +9,9 @@ import (
 	"parley/internal/backup/objstore"
 )
 
-// Checker compares the objects in a backup location with a Shipper's receipts. It needs no key. A listing shows that an
-// object is missing, truncated, overwritten or archived, whereas only reading it shows decay. One goroutine may use it.
+// Checker compares the objects in a backup location with the receipts that a Shipper kept when it uploaded them. It
+// needs no key. A listing reveals missing, truncated, overwritten and archived objects, but bit rot shows only when an
+// object is read. A Checker is not safe for concurrent use.
 type Checker struct {
 	shipper *Shipper
 	store   objstore.Store
@@ -22,7 +23,7 @@ type Checker struct {
 type DamagedObject struct {
 	Path      string // relative to the backup location
 	Why       string
-	Index     uint64 // a full backup at this log index makes the object unnecessary for later points
+	Index     uint64 // a full backup at this log index supersedes the object
 	IsSegment bool
 	// WasNeverCopied is true if the object only records that the server could not read an attachment.
 	WasNeverCopied bool
@@ -30,7 +31,7 @@ type DamagedObject struct {
 	Since time.Time
 }
 
-// RereadMode selects the objects that a check reads, besides those that a listing shows to have changed.
+// RereadMode selects the objects that a check downloads, in addition to those whose listing has changed.
 type RereadMode uint8
 
 // The values of Reread.
@@ -76,47 +77,47 @@ func (c *Checker) DamagedObjects(after uint64) (list []DamagedObject) {
 	return list
 }
 
-// NeedsCheck reports whether an upload since the last check needs to be looked at.
+// NeedsCheck reports whether any upload since the last check could not be verified.
 func (c *Checker) NeedsCheck() bool {
-	st := c.shipper.snapshot()
-	return st.doubts != st.settledDoubts
+	st := c.shipper.currentState()
+	return st.suspectUploads != st.checkedSuspectUploads
 }
 
-// settleDoubts records that a check has covered the given number of doubts.
-func (c *Checker) settleDoubts(doubts int) {
-	c.shipper.update(func(st *state) {
-		st.settledDoubts = doubts
-		if st.doubts == doubts {
-			st.unreadSince = time.Time{}
+// markUploadsChecked records that a check has covered the given number of suspect uploads.
+func (c *Checker) markUploadsChecked(doubts int) {
+	c.shipper.updateState(func(st *shipperState) {
+		st.checkedSuspectUploads = doubts
+		if st.suspectUploads == doubts {
+			st.unverifiedSince = time.Time{}
 		}
 	})
 }
 
 // CheckRecent checks the objects that follow the latest full backup.
 func (c *Checker) CheckRecent(ctx context.Context, check CheckOptions) error {
-	doubts := c.shipper.snapshot().doubts
-	p := &checkPass{Checker: c, CheckOptions: check, after: check.Latest}
+	doubts := c.shipper.currentState().suspectUploads
+	p := &checkPass{Checker: c, CheckOptions: check, afterIndex: check.Latest}
 	for _, in := range c.shipper.receipts.subfolders(c.store) {
-		if c.shipper.receipts.highest(c.store, in) <= check.Latest {
+		if c.shipper.receipts.highestIndex(c.store, in) <= check.Latest {
 			continue
 		}
-		if _, err := p.list(ctx, in); err != nil {
+		if _, err := p.checkSubfolder(ctx, in); err != nil {
 			return err
 		}
 	}
-	c.settleDoubts(doubts)
+	c.markUploadsChecked(doubts)
 	return nil
 }
 
 // CheckAll is like SummarizeFolder, but also checks all objects, with the same listings. If hasSampleFailed is true, the
 // caller should repeat it with RereadAll.
 func (c *Checker) CheckAll(ctx context.Context, check CheckOptions) (s *FolderSummary, hasSampleFailed bool, err error) {
-	doubts := c.shipper.snapshot().doubts
-	p := &checkPass{Checker: c, CheckOptions: check, after: check.Oldest}
+	doubts := c.shipper.currentState().suspectUploads
+	p := &checkPass{Checker: c, CheckOptions: check, afterIndex: check.Oldest}
 	unlisted := c.shipper.receipts.subfolders(c.store)
-	s, err = takeSurvey(ctx, c.store, c.shipper.server, check.Head, func(in Subfolder) (subfolderListing, error) {
+	s, err = summarizeWithLister(ctx, c.store, c.shipper.server, check.Head, func(in Subfolder) (subfolderListing, error) {
 		unlisted = slices.DeleteFunc(unlisted, func(other Subfolder) bool { return other == in })
-		return p.list(ctx, in)
+		return p.checkSubfolder(ctx, in)
 	})
 	if err != nil {
 		return nil, false, err
@@ -124,22 +125,23 @@ func (c *Checker) CheckAll(ctx context.Context, check CheckOptions) (s *FolderSu
 	for _, in := range unlisted {
 		if c.shipper.receipts.removeUpTo(c.store, in, check.Oldest) {
 			delete(c.damage, in)
-		} else if _, err := p.list(ctx, in); err != nil {
+		} else if _, err := p.checkSubfolder(ctx, in); err != nil {
 			return nil, false, err
 		}
 	}
 	if hasSampleFailed, err = p.readSample(ctx); err != nil {
 		return nil, false, err
 	}
-	c.settleDoubts(doubts)
+	c.markUploadsChecked(doubts)
 	return s, hasSampleFailed, nil
 }
 
-// ExpectPruning voids the receipts for the objects that a PrunePlan is about to delete.
+// ExpectPruning invalidates the receipts of the objects that a PrunePlan is about to delete, so that they aren't
+// reported as lost.
 func (c *Checker) ExpectPruning(p PrunePlan, s *FolderSummary) {
 	for _, r := range s.Subfolders {
-		if floor, has := p.floors[r.Subfolder]; has && r.Lowest <= floor {
-			c.shipper.receipts.add(c.store, r.Subfolder, receipt{Pruned: floor})
+		if floor, has := p.deleteThrough[r.Subfolder]; has && r.Lowest <= floor {
+			c.shipper.receipts.add(c.store, r.Subfolder, uploadReceipt{Pruned: floor})
 		}
 	}
 }

@@ -21,24 +21,24 @@ import (
 type checkPass struct {
 	*Checker
 	CheckOptions
-	after uint64 // it reads only the objects that are needed for points after this log index
+	afterIndex uint64 // only objects needed for points after this log index are read
 
-	sample []*object // a uniform selection of the objects that look intact
-	intact int       // how many such objects there are
+	sample      []*uploadedObject // a uniform selection of the objects that look intact
+	intactCount int               // number of objects that look intact
 }
 
-// object is an object that the server has uploaded.
-type object struct {
-	receipt
-	saved    receipt // what this pass expects the spool to have; zero if it has no receipt
-	in       Subfolder
-	listed   objstore.Entry // zero if it is missing
-	isEdited bool           // the receipt must be saved
+// uploadedObject is an object that the server has uploaded.
+type uploadedObject struct {
+	uploadReceipt
+	savedReceipt    uploadReceipt // the receipt as stored in the spool; zero if there is none
+	subfolder       Subfolder
+	listed          objstore.Entry // zero if it is missing
+	isReceiptEdited bool           // the receipt must be saved
 }
 
-// list lists a subfolder and checks its objects.
-func (p *checkPass) list(ctx context.Context, in Subfolder) (subfolderListing, error) {
-	// Load the receipts first, so that each belongs to an upload that the listing must show.
+// checkSubfolder lists a subfolder and checks its objects.
+func (p *checkPass) checkSubfolder(ctx context.Context, in Subfolder) (subfolderListing, error) {
+	// Load the receipts before listing, so that the listing must contain every object that has a receipt.
 	byName, pruned := p.shipper.receipts.load(p.store, in)
 	l, err := listSubfolder(ctx, p.store, p.shipper.server, in)
 	if err != nil {
@@ -49,49 +49,51 @@ func (p *checkPass) list(ctx context.Context, in Subfolder) (subfolderListing, e
 		delete(p.damage, in)
 		return l, nil
 	}
-	objects := p.match(in, byName, pruned, l)
-	var toRead []*object
+	objects := p.matchReceipts(in, byName, pruned, l)
+	var toRead []*uploadedObject
 	for _, o := range objects {
 		if p.mustRead(o) {
 			toRead = append(toRead, o)
 		}
 	}
 	err = p.readAll(ctx, toRead)
-	p.save(objects) // even after an error, so that the next pass doesn't read the same objects again
+	p.saveReceipts(objects) // even after an error, so that the next pass doesn't read the same objects again
 	p.damage[in] = p.findDamage(objects)
 	return l, err
 }
 
-// match pairs receipts with listed objects, in log order. An object without a receipt gets one, unless the uploader may
-// be about to write it.
-func (p *checkPass) match(in Subfolder, byName map[string]receipt, pruned uint64, l subfolderListing) (objects []*object) {
-	abandoned := l.abandoned()
+// matchReceipts pairs upload receipts with listed objects, in log order. It creates a receipt for an object that has
+// none, unless the uploader may be about to write one.
+func (p *checkPass) matchReceipts(in Subfolder, byName map[string]uploadReceipt, pruned uint64,
+	l subfolderListing) (objects []*uploadedObject) {
+	abandoned := l.abandonedSegments()
 	for _, e := range l.entries {
 		r, hasReceipt := byName[e.Name]
 		saved := r
 		delete(byName, e.Name)
 		if !hasReceipt {
 			n, isSegment := parseSegmentName(e.Name)
-			r = receipt{Name: e.Name, Size: e.Size, Version: e.Version, IsUnread: isSegment && n.To.Index > p.Latest}
+			r = uploadReceipt{Name: e.Name, Size: e.Size, Version: e.Version, IsUnread: isSegment && n.To.Index > p.Latest}
 			if r.index() <= pruned || r.index() > p.Head.Link.Index || abandoned[n] {
 				continue
 			}
 		}
-		objects = append(objects, &object{receipt: r, saved: saved, in: in, listed: e, isEdited: !hasReceipt})
+		objects = append(objects, &uploadedObject{uploadReceipt: r, savedReceipt: saved, subfolder: in, listed: e,
+			isReceiptEdited: !hasReceipt})
 	}
 	for _, r := range byName {
-		objects = append(objects, &object{receipt: r, saved: r, in: in})
+		objects = append(objects, &uploadedObject{uploadReceipt: r, savedReceipt: r, subfolder: in})
 	}
-	// After a rollback without the spool, an earlier series may be ahead of the log.
-	objects = slices.DeleteFunc(objects, func(o *object) bool {
+	// If the database was rolled back without the spool, an earlier series of segments may be ahead of the log.
+	objects = slices.DeleteFunc(objects, func(o *uploadedObject) bool {
 		return in.Series != p.Head.Series && o.index() > p.Head.Link.Index
 	})
-	slices.SortFunc(objects, func(a, b *object) int { return cmp.Compare(a.index(), b.index()) })
+	slices.SortFunc(objects, func(a, b *uploadedObject) int { return cmp.Compare(a.index(), b.index()) })
 	return objects
 }
 
 // listingProblem returns the damage that is evident without reading the object, or "".
-func (o *object) listingProblem() string {
+func (o *uploadedObject) listingProblem() string {
 	switch {
 	case o.listed.Name == "":
 		return "is missing"
@@ -104,14 +106,14 @@ func (o *object) listingProblem() string {
 }
 
 // mustRead decides whether to read an object now. Otherwise it may add the object to the sample.
-func (p *checkPass) mustRead(o *object) bool {
-	if o.listingProblem() != "" || o.index() <= p.after {
+func (p *checkPass) mustRead(o *uploadedObject) bool {
+	if o.listingProblem() != "" || o.index() <= p.afterIndex {
 		return false
 	}
 	// The ETag of a multipart upload is no MD5, and comparing it with the next listing is cheaper than a download.
 	if o.Version == "" && len(o.listed.Version) != len(o.MD5) && p.store.Traits().IsMetered {
 		o.Version = o.listed.Version
-		o.isEdited = o.isEdited || o.Version != ""
+		o.isReceiptEdited = o.isReceiptEdited || o.Version != ""
 	}
 	_, isSegment := parseSegmentName(o.Name)
 	isChanged := o.listed.Version != "" && o.listed.Version != cmp.Or(o.Version, o.MD5)
@@ -120,10 +122,10 @@ func (p *checkPass) mustRead(o *object) bool {
 		return true
 	}
 	if p.Reread == RereadSample && o.Damage == "" {
-		p.intact++
+		p.intactCount++
 		if len(p.sample) < maxSample {
 			p.sample = append(p.sample, o)
-		} else if i := rand.N(p.intact); i < maxSample {
+		} else if i := rand.N(p.intactCount); i < maxSample {
 			p.sample[i] = o
 		}
 	}
@@ -133,35 +135,35 @@ func (p *checkPass) mustRead(o *object) bool {
 func (p *checkPass) readSample(ctx context.Context) (hasFailed bool, err error) {
 	rand.Shuffle(len(p.sample), func(i, j int) { p.sample[i], p.sample[j] = p.sample[j], p.sample[i] })
 	left := int64(maxSampleBytes)
-	var chosen []*object
+	var chosen []*uploadedObject
 	for _, o := range p.sample {
-		if o.Size <= left && len(chosen) < max(minSample, p.intact/sampleRatio) {
+		if o.Size <= left && len(chosen) < max(minSample, p.intactCount/sampleRatio) {
 			chosen = append(chosen, o)
 			left -= o.Size
 		}
 	}
 	err = p.readAll(ctx, chosen)
 	for _, o := range chosen {
-		p.save([]*object{o})
-		p.damage[o.in] = append(p.damage[o.in], p.findDamage([]*object{o})...)
+		p.saveReceipts([]*uploadedObject{o})
+		p.damage[o.subfolder] = append(p.damage[o.subfolder], p.findDamage([]*uploadedObject{o})...)
 		hasFailed = hasFailed || o.Damage != ""
 	}
 	return hasFailed, err
 }
 
-func (p *checkPass) readAll(ctx context.Context, objects []*object) error {
-	return objstore.ForEach(ctx, objects, func(o *object) error { return p.read(ctx, o) })
+func (p *checkPass) readAll(ctx context.Context, objects []*uploadedObject) error {
+	return objstore.ForEach(ctx, objects, func(o *uploadedObject) error { return p.read(ctx, o) })
 }
 
 // read updates an object's receipt with what the location returns.
-func (p *checkPass) read(ctx context.Context, o *object) error {
+func (p *checkPass) read(ctx context.Context, o *uploadedObject) error {
 	name, isSegment := parseSegmentName(o.Name)
 	var data bytes.Buffer
 	contents := io.Discard
 	if isSegment && o.Size <= maxSegmentBytes {
 		contents = &data
 	}
-	sum, err := readMD5(ctx, p.store, p.shipper.server.path(o.in, o.Name), contents)
+	sum, err := readMD5(ctx, p.store, p.shipper.server.path(o.subfolder, o.Name), contents)
 	if err != nil && !objstore.IsMissingOrCorrupt(err) {
 		return err
 	}
@@ -173,13 +175,13 @@ func (p *checkPass) read(ctx context.Context, o *object) error {
 		isIntact = o.listed.Version == o.Version
 	}
 	if !isIntact && !isSegment {
-		if isReplaced, err := p.mayBeReplaced(o); isReplaced || err != nil {
+		if isReplaced, err := p.mayHaveBeenReuploaded(o); isReplaced || err != nil {
 			o.IsUnread = true // the next check decides whether it is corrupt
-			o.isEdited = true
+			o.isReceiptEdited = true
 			return err
 		}
 	}
-	before := o.receipt
+	before := o.uploadReceipt
 	o.IsUnread = false
 	o.Damage = ""
 	switch {
@@ -193,49 +195,50 @@ func (p *checkPass) read(ctx context.Context, o *object) error {
 	if o.MD5 != "" && o.listed.Version != cmp.Or(o.Version, o.MD5) {
 		o.Version = o.listed.Version
 	}
-	o.isEdited = o.isEdited || o.receipt != before
+	o.isReceiptEdited = o.isReceiptEdited || o.uploadReceipt != before
 	return nil
 }
 
-// mayBeReplaced reports whether the shipper may have uploaded an attachment again, with a different ciphertext, since
-// its receipt was loaded. It looks at the queue first, because an attachment leaves the queue after its new receipt is
-// added.
-func (p *checkPass) mayBeReplaced(o *object) (bool, error) {
+// mayHaveBeenReuploaded reports whether the shipper may have uploaded an attachment again, with a different ciphertext,
+// since its receipt was loaded. It looks at the queue first, because an attachment leaves the queue after its new
+// receipt is added.
+func (p *checkPass) mayHaveBeenReuploaded(o *uploadedObject) (bool, error) {
 	queued, err := p.shipper.attachments.list()
 	if err != nil {
 		return false, err
 	}
-	isQueued := slices.ContainsFunc(queued, func(it item) bool {
+	isQueued := slices.ContainsFunc(queued, func(it spoolItem) bool {
 		name := it.Object
 		if key, isKey := chat.ParseFileKey(it.Object); it.State == wanted && isKey {
 			name = attachmentName{Index: it.Seq, ID: key.ID}.String()
 		}
-		return name == o.Name && it.Subfolder == o.in
+		return name == o.Name && it.Subfolder == o.subfolder
 	})
-	byName, _ := p.shipper.receipts.load(p.store, o.in)
-	return isQueued || isSuperseded(byName, o.Name, o.saved), nil
+	byName, _ := p.shipper.receipts.load(p.store, o.subfolder)
+	return isQueued || isSuperseded(byName, o.Name, o.savedReceipt), nil
 }
 
-// save stores the edited receipts of objects in one subfolder.
-func (p *checkPass) save(objects []*object) {
+// saveReceipts stores the edited receipts of objects in one subfolder.
+func (p *checkPass) saveReceipts(objects []*uploadedObject) {
 	var edits []receiptEdit
 	for _, o := range objects {
-		if o.isEdited {
-			edits = append(edits, receiptEdit{o.saved, o.receipt})
-			o.saved = o.receipt
-			o.isEdited = false
+		if o.isReceiptEdited {
+			edits = append(edits, receiptEdit{o.savedReceipt, o.uploadReceipt})
+			o.savedReceipt = o.uploadReceipt
+			o.isReceiptEdited = false
 		}
 	}
 	if len(edits) > 0 {
-		p.shipper.receipts.edit(p.store, objects[0].in, edits)
+		p.shipper.receipts.edit(p.store, objects[0].subfolder, edits)
 	}
 }
 
 // findDamage returns the damage among objects that are in log order.
-func (p *checkPass) findDamage(objects []*object) (found []DamagedObject) {
+func (p *checkPass) findDamage(objects []*uploadedObject) (found []DamagedObject) {
 	var previous time.Time // the date of the last segment
 	for _, o := range objects {
-		d := DamagedObject{Path: p.shipper.server.path(o.in, o.Name), Why: cmp.Or(o.listingProblem(), o.Damage), Index: o.index()}
+		d := DamagedObject{Path: p.shipper.server.path(o.subfolder, o.Name), Why: cmp.Or(o.listingProblem(), o.Damage),
+			Index: o.index()}
 		if n, isSegment := parseSegmentName(o.Name); isSegment {
 			d.IsSegment = true
 			d.Since = previous

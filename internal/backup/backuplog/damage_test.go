@@ -56,7 +56,7 @@ func TestBacklogKeepsItsAge(t *testing.T) {
 			f.last = sealed
 			f.open()
 			step()
-			if since := f.snapshot().backlogSince; time.Since(since) != time.Duration(crashes)*5*time.Second {
+			if since := f.currentState().backlogSince; time.Since(since) != time.Duration(crashes)*5*time.Second {
 				t.Fatalf("after %d crashes, the backlog is %v old", crashes, time.Since(since))
 			}
 		}
@@ -283,7 +283,7 @@ func TestCheckDuringASecondUpload(t *testing.T) {
 			time.AfterFunc(latency/2, func() {
 				losesResponses.Store(isResponseLost)
 				in := f.receipts.subfolders(f.dest)[0]
-				if err := f.attachments.putEmpty(item{file.Index, time.Now().UnixMilli(), file.Size, in,
+				if err := f.attachments.putEmpty(spoolItem{file.Index, time.Now().UnixMilli(), file.Size, in,
 					file.Key.String(), wanted}); err != nil {
 					t.Error(err)
 				}
@@ -311,7 +311,7 @@ func TestCorruptAttachmentIsReportedDespiteTheQueue(t *testing.T) {
 			if !isSameFile {
 				file.Key.ID++
 			}
-			queued := item{file.Index, 1, file.Size, f.receipts.subfolders(f.dest)[0], file.Key.String(), wanted}
+			queued := spoolItem{file.Index, 1, file.Size, f.receipts.subfolders(f.dest)[0], file.Key.String(), wanted}
 			checker := f.NewChecker(f.dest)
 			head, _ := f.Head()
 			err := errors.Join(f.attachments.putEmpty(queued),
@@ -332,10 +332,10 @@ func TestEditOfAReceipt(t *testing.T) {
 	f := newFakeServer(t)
 	in := Subfolder{1, "0123abcd"}
 	name := func(id chat.FileID) string { return attachmentName{Index: 2, ID: id}.String() }
-	f.receipts.add(f.dest, in, receipt{Name: name(1), MD5: "old"}, receipt{Name: name(2), MD5: "new"})
+	f.receipts.add(f.dest, in, uploadReceipt{Name: name(1), MD5: "old"}, uploadReceipt{Name: name(2), MD5: "new"})
 	for id, wantsEdit := range map[chat.FileID]bool{1: true, 2: false, 3: true} {
-		from := receipt{Name: name(id), MD5: "old"}
-		to := receipt{Name: name(id), MD5: "old", Damage: "is corrupt"}
+		from := uploadReceipt{Name: name(id), MD5: "old"}
+		to := uploadReceipt{Name: name(id), MD5: "old", Damage: "is corrupt"}
 		f.receipts.edit(f.dest, in, []receiptEdit{{from, to}})
 		if byName, _ := f.receipts.load(f.dest, in); (byName[name(id)] == to) != wantsEdit {
 			t.Errorf("file %d has the receipt %+v", id, byName[name(id)])

@@ -9,9 +9,9 @@
 //	sealer.go spool.go                   what to ship, and the local queue of ciphertext
 //	shipper.go attachments.go            the uploads, and their status
 //	receipts.go checker.go               what was uploaded, and whether it is still there
-//	survey.go prune.go                   what a folder contains, and what to delete
+//	folder_summary.go prune.go           what a folder contains, and what to delete
 //	points.go archive.go replay.go       what can be restored, reading it, and applying it
 //	unshipped.go                         restoring what a stopped server had not uploaded
 //
-// The decisions are pure functions: draft.isDue, fitsSpool, PlanPruning and Catalog.Choose.
+// The decisions are pure functions: openSegment.isDueForSealing, fitsSpool, PlanPruning and Catalog.Choose.
 package backuplog

@@ -14,12 +14,13 @@ import (
 	"parley/internal/server/logtap"
 )
 
-// The names alone show how segments connect, so a server can prune them without a key and without downloading them.
+// Object names record how the segments connect, so a server can prune segments without a key and without downloading
+// them.
 
 // FolderName is the folder next to the full backups that contains a subfolder for each server.
 const FolderName = "parley-log"
 
-// Link identifies a log entry together with its whole history.
+// Link identifies a log entry by its index and a hash of the log up to that entry.
 type Link = logtap.Link
 
 // ServerID names a server's folder, as CLUSTER-SERVER. CLUSTER is the first eight digits of the cluster's ID.
@@ -41,12 +42,12 @@ func (o ServerID) Cluster() string { return string(o[:8]) }
 // Folder returns the path of the server's folder.
 func (o ServerID) Folder() string { return path.Join(FolderName, string(o)) }
 
-// Subfolder names a folder of consecutive segments and their attachments. A series is what a server captures without a
-// restart or a gap. It starts a new subfolder after maxObjects objects, so that no listing grows with the number of
-// segments.
+// Subfolder names a folder of consecutive segments and their attachments. A series is the sequence of segments that a
+// server writes without a restart or a gap. A series starts a new subfolder after maxObjectsPerSubfolder objects, which
+// bounds the size of each listing.
 type Subfolder struct {
 	After  uint64 // the log index before the subfolder's first entry
-	Series string // eight random digits, which keep apart the histories of a rolled-back data directory
+	Series string // eight random digits, which separate the histories before and after a rollback
 }
 
 const maxObjects = 1000
@@ -122,29 +123,30 @@ func parseAttachmentName(name string) (n attachmentName, ok bool) {
 	return attachmentName{parseNumber(parts[1]), chat.FileID(parseNumber(parts[2])), parts[3] == "missing"}, true
 }
 
-// marker describes an empty object. It records that a rollback abandoned a subfolder's segments that lead from a log
-// index to a link. An index alone would not do, because a subfolder that has forked also contains live segments.
-type marker struct {
+// abandonmentMarker is an empty object whose name records that a rollback abandoned a subfolder's segments from After
+// to To. To includes a hash, because a subfolder whose history has forked also contains live segments at the same
+// indexes.
+type abandonmentMarker struct {
 	After uint64 // the log index before the first abandoned entry
 	To    Link
 }
 
 var markerPattern = regexp.MustCompile(`^(\d{12,19})-(\d{12,19})-([0-9a-f]{16})\.abandoned$`)
 
-func (m marker) String() string {
+func (m abandonmentMarker) String() string {
 	return fmt.Sprintf("%012d-%012d-%x.abandoned", m.After+1, m.To.Index, m.To.Hash)
 }
 
-func parseMarker(name string) (m marker, ok bool) {
+func parseAbandonmentMarker(name string) (m abandonmentMarker, ok bool) {
 	parts := markerPattern.FindStringSubmatch(name)
 	if parts == nil {
 		return m, false
 	}
-	m = marker{parseNumber(parts[1]) - 1, parseLink(parseNumber(parts[2]), parts[3])}
+	m = abandonmentMarker{parseNumber(parts[1]) - 1, parseLink(parseNumber(parts[2]), parts[3])}
 	return m, m.String() == name
 }
 
-// parseNumber parses at most 19 digits, which can't fail.
+// parseNumber parses a number of at most 19 digits, which can't overflow.
 func parseNumber(digits string) uint64 {
 	n, _ := strconv.ParseUint(digits, 10, 64)
 	return n

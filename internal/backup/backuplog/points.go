@@ -8,29 +8,31 @@ import (
 	"time"
 )
 
-// Catalog determines what can be restored from a backup location. Everything in it connects by hash chain and never by
-// log index alone, because two histories can have the same cluster, server, index and term after a rollback.
+// Catalog determines what can be restored from a backup location. It connects backups and segments by their log hashes
+// and never by log index alone, because after a rollback two histories can have the same cluster, server, index and
+// term.
 type Catalog struct {
 	Backups []Backup
-	Chains  []*Chain // highest end first
+	Chains  []*Chain // sorted by last log index, highest first
 	finder  segmentSearcher
 }
 
-// segmentSearcher looks inside segments.
+// segmentSearcher finds restore points by reading the contents of segments.
 type segmentSearcher interface {
-	// pointAt returns the entry of t at a log index in its range.
+	// pointAt returns the restore point of chain t at a log index, which must be in the chain's range.
 	pointAt(t *Chain, index uint64) (RestorePoint, error)
-	// cutAt returns the entry of t before the first one after base that was captured later than date.
-	cutAt(t *Chain, base RestorePoint, date int64) (RestorePoint, error)
+	// lastPointBefore returns the last restore point of chain t, from base on, before the first entry captured later
+	// than date.
+	lastPointBefore(t *Chain, base RestorePoint, date int64) (RestorePoint, error)
 }
 
-// RestorePoint is a state that can be restored: the one after an entry.
+// RestorePoint is a state that can be restored: the state after applying a log entry.
 type RestorePoint struct {
 	Link
 	Date int64 // when the entry was captured or the full backup was taken, in Unix milliseconds
 }
 
-// Time returns p.Date.
+// Time returns p.Date as a time.Time.
 func (p RestorePoint) Time() time.Time { return time.UnixMilli(p.Date).UTC() }
 
 func (p RestorePoint) String() string {
@@ -55,15 +57,15 @@ type Chain struct {
 	spans       []Span // in log order
 }
 
-// Branch is one history of a cluster.
+// Branch is one history of a cluster. A rollback starts another.
 type Branch struct {
-	Chains []*Chain // highest end first
+	Chains []*Chain // sorted by last log index, highest first
 }
 
 // Top returns the chain that reaches furthest, whose ID names the branch.
 func (b Branch) Top() *Chain { return b.Chains[0] }
 
-// RestorePath is a way to reach a point: a full backup, and the chain whose entries follow it.
+// RestorePath is a route to a restore point: a full backup, and the chain of segments to replay on it.
 type RestorePath struct {
 	Base  Backup
 	Chain *Chain
@@ -89,7 +91,7 @@ var (
 
 // GapError means that the newest segments can't be reached from any full backup.
 type GapError struct {
-	Before RestorePath // to the last point that can be restored
+	Before RestorePath // the route to the last restorable point
 	Last   uint64      // the log index at which the unreachable segments end
 }
 
@@ -110,29 +112,29 @@ func newCatalog(backups []Backup, surveys []*FolderSummary, f segmentSearcher) *
 	c := &Catalog{Backups: slices.Clone(backups), finder: f}
 	slices.SortStableFunc(c.Backups, func(a, b Backup) int { return cmp.Compare(b.Index, a.Index) })
 	for _, s := range surveys {
-		tips := s.tips()
+		tips := s.terminalSpans()
 		for _, tip := range tips {
-			t := s.chainTo(tip)
+			t := s.chainEndingAt(tip)
 			if slices.ContainsFunc(tips, func(other Span) bool { return other != tip && other.Subfolder.Series == t.ID }) {
-				t.ID = hashID(tip.To) // the series has forked
+				t.ID = chainIDOf(tip.To) // the series has forked
 			}
 			c.Chains = append(c.Chains, t)
 		}
 	}
 	for _, b := range c.Backups {
 		c.Chains = append(c.Chains,
-			&Chain{ID: hashID(b.Link), Server: b.Server, Start: b.Link, End: b.RestorePoint, IsAbandoned: b.IsAbandoned})
+			&Chain{ID: chainIDOf(b.Link), Server: b.Server, Start: b.Link, End: b.RestorePoint, IsAbandoned: b.IsAbandoned})
 	}
 	slices.SortStableFunc(c.Chains, func(a, b *Chain) int { return cmp.Compare(b.End.Index, a.End.Index) })
 	return c
 }
 
-func hashID(l Link) string { return fmt.Sprintf("%.4x", l.Hash) }
+func chainIDOf(l Link) string { return fmt.Sprintf("%.4x", l.Hash) }
 
-func (s *FolderSummary) chainTo(tip Span) *Chain {
+func (s *FolderSummary) chainEndingAt(tip Span) *Chain {
 	t := &Chain{ID: tip.Subfolder.Series, Server: s.Server, Start: tip.From, End: RestorePoint{tip.To, tip.Date},
 		IsAbandoned: tip.IsAbandoned, spans: []Span{tip}}
-	earlier, _ := s.ancestors(tip.From)
+	earlier, _ := s.spansLeadingTo(tip.From)
 	for _, st := range earlier {
 		if st.To == t.Start {
 			t.spans = append(t.spans, st)
@@ -153,7 +155,7 @@ func (c *Catalog) Branches() (branches []Branch) {
 	for _, t := range c.Chains {
 		isPlaced := false
 		for i, b := range branches {
-			if c.belongs(t, b) {
+			if c.isChainInBranch(t, b) {
 				branches[i].Chains = append(b.Chains, t)
 				isPlaced = true
 			}
@@ -165,9 +167,9 @@ func (c *Catalog) Branches() (branches []Branch) {
 	return branches
 }
 
-// belongs reports whether the end of t is in the history of b. If a gap prevents comparing the hash chains, it relies
-// on the server's markers, and on the fact that an earlier part of a history has earlier dates.
-func (c *Catalog) belongs(t *Chain, b Branch) bool {
+// isChainInBranch reports whether the end of chain t is part of branch b. If a gap prevents comparing their log hashes,
+// it relies on the server's abandonment markers and on the order of their dates.
+func (c *Catalog) isChainInBranch(t *Chain, b Branch) bool {
 	top := b.Top()
 	if t.Server.Cluster() != top.Server.Cluster() {
 		return false
@@ -182,8 +184,9 @@ func (c *Catalog) belongs(t *Chain, b Branch) bool {
 	return t.IsAbandoned == top.IsAbandoned && t.End.Date <= top.End.Date+clockSlack
 }
 
-// bases returns the full backups that are on a chain, newest first, and any error that may have hidden one.
-func (c *Catalog) bases(t *Chain) (found []Backup, failure error) {
+// fullBackupsOn returns the full backups from which a chain can be replayed, newest first. After an error, the list may
+// be incomplete.
+func (c *Catalog) fullBackupsOn(t *Chain) (found []Backup, failure error) {
 	for _, b := range c.Backups {
 		if b.Server.Cluster() != t.Server.Cluster() || !t.covers(b.Index) {
 			continue
@@ -197,11 +200,11 @@ func (c *Catalog) bases(t *Chain) (found []Backup, failure error) {
 	return found, failure
 }
 
-// Ranges returns routes that together cover the restorable points of a branch, newest first, and any error that may
-// have hidden one.
+// Ranges returns routes that together cover the restorable points of a branch, newest first. After an error, the list
+// may be incomplete.
 func (c *Catalog) Ranges(b Branch) (ranges []RestorePath, failure error) {
 	for _, t := range b.Chains {
-		bases, err := c.bases(t)
+		bases, err := c.fullBackupsOn(t)
 		failure = cmp.Or(failure, err)
 		if len(bases) == 0 {
 			continue
@@ -226,7 +229,7 @@ func (c *Catalog) Salvage(r RestorePath, err error) (parts []RestorePath) {
 			parts = append(parts, RestorePath{r.Base, r.Chain, to})
 		}
 	}
-	bases, _ := c.bases(r.Chain) // the caller already has an error to report
+	bases, _ := c.fullBackupsOn(r.Chain) // the caller already has an error to report
 	for _, b := range slices.Backward(bases) {
 		if resume <= b.Index && b.Index <= r.To.Index {
 			return append(parts, RestorePath{b, r.Chain, r.To})
@@ -235,8 +238,8 @@ func (c *Catalog) Salvage(r RestorePath, err error) (parts []RestorePath) {
 	return parts
 }
 
-// UnreachableChain returns a chain with later segments than the route that Choose has selected for the latest point, or nil.
-// Such a chain has no usable full backup, but isn't known to continue the route after a gap.
+// UnreachableChain returns a chain whose segments are newer than the latest point that Choose has selected, or nil.
+// Such a chain has no usable full backup, and is not known to continue the selected route after a gap.
 func (c *Catalog) UnreachableChain(target Target, r RestorePath) *Chain {
 	if !target.IsLatest() || target.Branch != "" {
 		return nil
@@ -303,19 +306,20 @@ func (c *Catalog) Choose(target Target) ([]RestorePath, error) {
 // of the branch's range.
 func (c *Catalog) routes(b Branch, target Target) (routes []RestorePath, failure error) {
 	for _, t := range b.Chains {
-		found, err := c.routesOn(t, target)
+		found, err := c.routesAlongChain(t, target)
 		routes = append(routes, found...)
 		failure = cmp.Or(failure, err)
 	}
 	if len(routes) == 0 {
 		return nil, failure
 	}
-	// For a time, the highest index is the most exact, because a server that was catching up has captured entries late.
+	// For a target time, prefer the highest index, because a server that was catching up has captured its entries late.
 	slices.SortStableFunc(routes, func(a, b RestorePath) int {
 		return cmp.Or(cmp.Compare(b.To.Index, a.To.Index), cmp.Compare(b.Base.Index, a.Base.Index))
 	})
 	best := routes[0]
-	// A server that has just joined has no full backup yet, which must not block the restore of another server's.
+	// A server that has just joined has no full backup yet. That must not block a restore from another server's
+	// backups.
 	top := b.Top()
 	isAlmostLatest := best.Chain.Server != top.Server && best.To.Date+clockSlack >= top.End.Date && failure == nil
 	if target.IsLatest() && best.To.Index < top.End.Index && !isAlmostLatest {
@@ -324,13 +328,13 @@ func (c *Catalog) routes(b Branch, target Target) (routes []RestorePath, failure
 	return slices.DeleteFunc(routes, func(r RestorePath) bool { return r.To.Link != best.To.Link }), nil
 }
 
-// routesOn returns a route along t from each full backup that precedes the target.
-func (c *Catalog) routesOn(t *Chain, target Target) (routes []RestorePath, err error) {
+// routesAlongChain returns a route along t from each full backup that precedes the target.
+func (c *Catalog) routesAlongChain(t *Chain, target Target) (routes []RestorePath, err error) {
 	date := target.Time.UnixMilli()
 	if (target.Index != 0 && !t.covers(target.Index)) || (!target.Time.IsZero() && t.End.Date < date) {
 		return nil, nil
 	}
-	bases, failure := c.bases(t)
+	bases, failure := c.fullBackupsOn(t)
 	bases = slices.DeleteFunc(bases, func(b Backup) bool {
 		return (target.Index != 0 && b.Index > target.Index) || (!target.Time.IsZero() && b.Date > date)
 	})
@@ -343,7 +347,7 @@ func (c *Catalog) routesOn(t *Chain, target Target) (routes []RestorePath, err e
 	} else if target.Index != 0 {
 		to, err = c.finder.pointAt(t, target.Index)
 	} else if !target.IsLatest() {
-		to, err = c.finder.cutAt(t, bases[0].RestorePoint, date)
+		to, err = c.finder.lastPointBefore(t, bases[0].RestorePoint, date)
 	}
 	if err != nil {
 		return nil, err

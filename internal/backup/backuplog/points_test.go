@@ -78,7 +78,7 @@ func TestForkWithinASubfolder(t *testing.T) {
 		routes, err := a.Choose(Target{Branch: branches[i].Top().ID})
 		must(t, err)
 		var got, want []Link
-		must(t, a.fetch(routes[0], func(s *segment) error {
+		must(t, a.fetchSegments(routes[0], func(s *segment) error {
 			for _, e := range s.Entries {
 				got = append(got, linkOf(e))
 			}
@@ -151,7 +151,7 @@ func TestSalvage(t *testing.T) {
 	a := openTestArchive(t, dest, h.backupAt(2), h.backupAt(12), h.backupAt(17))
 	ranges, err := a.Ranges(a.Branches()[0])
 	must(t, err)
-	corrupt := a.fetch(ranges[0], func(*segment) error { return nil })
+	corrupt := a.fetchSegments(ranges[0], func(*segment) error { return nil })
 	for failure, want := range map[error]string{corrupt: "[2-5 12-20]", errors.New("a corrupt backup"): "[12-20]"} {
 		var got []string
 		for _, r := range a.Salvage(ranges[0], failure) {

@@ -92,9 +92,9 @@ func (w *world) start() {
 	w.shipper = Open(Config{Disk: process, DataDir: "/srv/data", Server: testServer, Tap: logtap.New(),
 		Log:     slog.New(slog.DiscardHandler),
 		Sources: func(string) (backupfiles.Sources, func()) { return backupfiles.Sources{{Get: get}}, func() {} }})
-	w.shipper.maxObjects = 3
+	w.shipper.maxObjectsPerSubfolder = 3
 	w.shipper.SetDestination(w.dest, nil)
-	w.shipper.sealer.next = func() *logtap.Batch {
+	w.shipper.sealer.nextBatch = func() *logtap.Batch {
 		if len(w.queue) == 0 {
 			return nil
 		}
@@ -103,7 +103,7 @@ func (w *world) start() {
 		return b
 	}
 	w.queue = nil
-	end := w.shipper.spoolEnd()
+	end := w.shipper.lastSpooledEntry()
 	if i := int(end.Index); i >= w.compacted && i < len(w.log) && linkOf(w.log[i]) == end {
 		w.capture(logtap.SeriesStart, i)
 	} else {
@@ -275,7 +275,7 @@ func (w *world) archive() *Archive {
 func (w *world) checkRoutes(a *Archive, routes []RestorePath) {
 	for _, r := range routes[:min(len(routes), 2)] {
 		at := r.Base.Link
-		must(w.t, a.fetch(r, func(s *segment) error {
+		must(w.t, a.fetchSegments(r, func(s *segment) error {
 			for _, e := range s.Entries {
 				if link := linkOf(e); link.Index > at.Index && link.Index <= r.To.Index {
 					if w.parents[link] != at || !bytes.Equal(e.Data, w.entries[link].Data) {
@@ -336,7 +336,7 @@ func (w *world) settle() {
 	w.copyFiles()
 	plan, ok := w.prune()
 	if !ok {
-		w.t.Fatalf("the spool is not empty: %+v", w.shipper.snapshot())
+		w.t.Fatalf("the spool is not empty: %+v", w.shipper.currentState())
 	}
 	if w.lastBackup.Index < plan.Start || !slices.ContainsFunc(w.backups, func(b Backup) bool {
 		return b.Link == w.lastBackup && !b.IsAbandoned

@@ -19,53 +19,53 @@ import (
 // at a gap, or was abandoned by a rollback. An abandoned branch may be the only copy of acknowledged messages, so it is
 // marked and kept, with its full backups, until an operator deletes it.
 
-// BaseBackup is one of the server's own full backups.
+// BaseBackup is one of the server's own full backups, from which its segments can be replayed.
 type BaseBackup struct {
 	Name   string
 	Index  uint64 // 0 if it is unknown, which prevents all pruning
 	IsKept bool   // it is never pruned, because it predates a rollback
 }
 
-// PrunePlan is what a server should do with its folder.
+// PrunePlan lists what a server should delete, keep and mark as abandoned in its folder.
 type PrunePlan struct {
-	// Start is the lowest log index from which the segments reach the head. The server needs a full backup at that
-	// index or later.
+	// Start is the lowest log index from which the segments continue without a gap to the latest upload. The server
+	// needs a full backup at that index or later.
 	Start uint64
 	// Pinned names the full backups that abandoned branches need.
 	Pinned []string
-	// Needed names the first full backup of every other branch. No other backup replaces it, because of the gap before
-	// the branch.
+	// Needed names the first full backup of each branch that is not abandoned. No other backup can replace it, because
+	// a gap precedes the branch.
 	Needed []string
 
-	floors  map[Subfolder]uint64   // the objects of a subfolder are deleted up to this log index
-	markers map[Subfolder][]marker // the markers that each subfolder should have
+	deleteThrough map[Subfolder]uint64              // the objects of a subfolder are deleted up to this log index
+	markers       map[Subfolder][]abandonmentMarker // the markers that each subfolder should have
 }
 
 // PlanPruning decides what to delete from a server's folder, and which segments are abandoned.
 func PlanPruning(s *FolderSummary, head Head, bases []BaseBackup) PrunePlan {
-	p := PrunePlan{floors: map[Subfolder]uint64{}}
+	p := PrunePlan{deleteThrough: map[Subfolder]uint64{}}
 	bases = slices.SortedFunc(slices.Values(bases), func(a, b BaseBackup) int { return cmp.Compare(a.Index, b.Index) })
 	regular := slices.DeleteFunc(slices.Clone(bases), func(b BaseBackup) bool { return b.IsKept })
-	isLive := p.keepLive(s, head, regular)
-	wasMarked := s.markedSpans(isLive)
+	isLive := p.keepLiveBranch(s, head, regular)
+	wasMarked := s.abandonedSpans(isLive)
 	marked := maps.Clone(wasMarked)
-	abandonedFloors := map[Link]uint64{} // by the end of the branch
-	for _, tip := range s.tips() {
+	abandonedFloors := map[Link]uint64{} // keyed by the branch's last entry
+	for _, tip := range s.terminalSpans() {
 		if isLive[tip] {
 			continue
 		}
 		isAbandoned := wasMarked[tip] || (head != Head{} && tip.To.Index > p.Start)
-		branch, start := s.ancestors(tip.To)
-		base, hasBase := firstBase(regular, start, tip.To.Index)
+		branch, start := s.spansLeadingTo(tip.To)
+		base, hasBase := firstBackupInRange(regular, start, tip.To.Index)
 		floor := base.Index
 		if isAbandoned {
-			floor = p.pin(bases, start, tip.To.Index)
+			floor = p.pinBackupsOfBranch(bases, start, tip.To.Index)
 			abandonedFloors[tip.To] = floor
 		} else if hasBase {
 			p.Needed = append(p.Needed, base.Name)
 		}
 		for _, st := range branch {
-			lower(p.floors, st.Subfolder, floor)
+			lowerFloor(p.deleteThrough, st.Subfolder, floor)
 			if isAbandoned && !wasMarked[tip] && !isLive[st] {
 				marked[st] = true
 			}
@@ -76,31 +76,32 @@ func PlanPruning(s *FolderSummary, head Head, bases []BaseBackup) PrunePlan {
 		p.keepStrayAttachments(s, regular[0], abandonedFloors)
 	}
 	if len(bases) > 0 && bases[0].Index == 0 {
-		clear(p.floors)
+		clear(p.deleteThrough)
 	}
 	return p
 }
 
-// keepStrayAttachments sets the floors of the subfolders without segments. Such a subfolder may still have attachments,
-// whose entries are in a later subfolder. The oldest full backup can need them, and so can an abandoned branch that
-// ends after them.
+// keepStrayAttachments decides how far to prune the subfolders that have no segments. Such a subfolder may still hold
+// attachments whose log entries are in a later subfolder. The oldest full backup may need them, and so may an abandoned
+// branch that ends after them.
 func (p *PrunePlan) keepStrayAttachments(s *FolderSummary, oldest BaseBackup, abandonedFloors map[Link]uint64) {
 	for _, r := range s.Subfolders {
-		if _, hasFloor := p.floors[r.Subfolder]; hasFloor {
+		if _, hasFloor := p.deleteThrough[r.Subfolder]; hasFloor {
 			continue
 		}
-		p.floors[r.Subfolder] = oldest.Index
+		p.deleteThrough[r.Subfolder] = oldest.Index
 		for end, floor := range abandonedFloors {
 			if r.Lowest <= end.Index {
-				lower(p.floors, r.Subfolder, floor)
+				lowerFloor(p.deleteThrough, r.Subfolder, floor)
 			}
 		}
 	}
 }
 
-// markedSpans returns the spans that are marked as abandoned or continue a marked one, except for the live
-// ones. A survey omits the end of a branch that is ahead of the head in the same series, so that end is marked later.
-func (s *FolderSummary) markedSpans(isLive map[Span]bool) map[Span]bool {
+// abandonedSpans returns the spans that are marked as abandoned or continue a marked span, except for those on the live
+// branch. The folder summary omits segments of the current series that are ahead of the last upload, so those are
+// marked by a later call.
+func (s *FolderSummary) abandonedSpans(isLive map[Span]bool) map[Span]bool {
 	marked := map[Span]bool{}
 	isMarkedEnd := map[Link]bool{}
 	for _, st := range s.Spans {
@@ -113,52 +114,53 @@ func (s *FolderSummary) markedSpans(isLive map[Span]bool) map[Span]bool {
 }
 
 // markersFor returns a marker for each sequence of connected, marked spans in a subfolder.
-func (s *FolderSummary) markersFor(marked map[Span]bool) map[Subfolder][]marker {
-	markers := map[Subfolder][]marker{}
+func (s *FolderSummary) markersFor(marked map[Span]bool) map[Subfolder][]abandonmentMarker {
+	markers := map[Subfolder][]abandonmentMarker{}
 	for _, st := range s.Spans {
 		if !marked[st] {
 			continue
 		}
-		if i := slices.IndexFunc(markers[st.Subfolder], func(m marker) bool { return m.To == st.From }); i >= 0 {
+		if i := slices.IndexFunc(markers[st.Subfolder], func(m abandonmentMarker) bool { return m.To == st.From }); i >= 0 {
 			markers[st.Subfolder][i].To = st.To
 		} else {
-			markers[st.Subfolder] = append(markers[st.Subfolder], marker{st.From.Index, st.To})
+			markers[st.Subfolder] = append(markers[st.Subfolder], abandonmentMarker{st.From.Index, st.To})
 		}
 	}
 	return markers
 }
 
-// keepLive sets p.Start and the floors of the live branch, and returns its spans. If the branch has no full backup
-// yet, all of it is kept.
-func (p *PrunePlan) keepLive(s *FolderSummary, head Head, regular []BaseBackup) map[Span]bool {
+// keepLiveBranch sets p.Start, decides how far to prune the live branch, and returns that branch's spans. If the branch
+// has no full backup yet, nothing of it is pruned.
+func (p *PrunePlan) keepLiveBranch(s *FolderSummary, head Head, regular []BaseBackup) map[Span]bool {
 	isLive := map[Span]bool{}
 	if head.Series == "" {
-		p.Start = head.Link.Index // a rollback can also revert the setting
+		p.Start = head.Link.Index // continuous backup is off, possibly because of a rollback
 		return isLive
 	}
-	branch, start := s.ancestors(head.Link)
+	branch, start := s.spansLeadingTo(head.Link)
 	p.Start = start
 	floor := start
-	if base, found := firstBase(regular, start, math.MaxUint64); found {
+	if base, found := firstBackupInRange(regular, start, math.MaxUint64); found {
 		floor = base.Index
 		p.Needed = append(p.Needed, base.Name)
 	}
 	for _, st := range branch {
 		isLive[st] = true
-		lower(p.floors, st.Subfolder, floor)
+		lowerFloor(p.deleteThrough, st.Subfolder, floor)
 	}
 	for _, r := range s.Subfolders {
 		if r.Series == head.Series {
-			lower(p.floors, r.Subfolder, floor)
+			lowerFloor(p.deleteThrough, r.Subfolder, floor)
 		}
 	}
 	return isLive
 }
 
-// pin pins every full backup in the range of an abandoned branch, because any of them could be the only one that is on
-// it. It returns the branch's floor. While there is a backup, the last segment stays, because it shows what to pin.
-func (p *PrunePlan) pin(bases []BaseBackup, start, end uint64) (floor uint64) {
-	first, found := firstBase(bases, start, end+1)
+// pinBackupsOfBranch protects every full backup in the index range of an abandoned branch, because any of them could be
+// the branch's only one. It returns the log index up to which the branch may be pruned. While a backup remains, the
+// last segment is kept, because its name gives the range.
+func (p *PrunePlan) pinBackupsOfBranch(bases []BaseBackup, start, end uint64) (floor uint64) {
+	first, found := firstBackupInRange(bases, start, end+1)
 	if !found {
 		return end
 	}
@@ -170,9 +172,9 @@ func (p *PrunePlan) pin(bases []BaseBackup, start, end uint64) (floor uint64) {
 	return min(first.Index, end-1)
 }
 
-// firstBase returns the first of the sorted backups with an index in [start, end). If there is none, the result has
-// only the index end.
-func firstBase(sorted []BaseBackup, start, end uint64) (b BaseBackup, found bool) {
+// firstBackupInRange returns the first of the sorted backups with an index in [start, end). If there is none, the
+// result has only the index end.
+func firstBackupInRange(sorted []BaseBackup, start, end uint64) (b BaseBackup, found bool) {
 	for _, b := range sorted {
 		if start <= b.Index && b.Index < end {
 			return b, true
@@ -181,7 +183,7 @@ func firstBase(sorted []BaseBackup, start, end uint64) (b BaseBackup, found bool
 	return BaseBackup{Index: end}, false
 }
 
-func lower(values map[Subfolder]uint64, r Subfolder, to uint64) {
+func lowerFloor(values map[Subfolder]uint64, r Subfolder, to uint64) {
 	if old, exists := values[r]; !exists || to < old {
 		values[r] = to
 	}
@@ -196,7 +198,7 @@ func (p PrunePlan) Apply(ctx context.Context, dest objstore.Store, s *FolderSumm
 		s.Subfolders[i].markers = p.markers[r.Subfolder]
 	}
 	for i, r := range s.Subfolders {
-		if floor, has := p.floors[r.Subfolder]; has && r.Lowest <= floor {
+		if floor, has := p.deleteThrough[r.Subfolder]; has && r.Lowest <= floor {
 			isEmpty, err := removeObjects(ctx, dest, s.Server, r.Subfolder, func(o listedObject) bool { return o.index <= floor })
 			if err != nil {
 				return err
@@ -211,7 +213,8 @@ func (p PrunePlan) Apply(ctx context.Context, dest objstore.Store, s *FolderSumm
 
 // setMarkers replaces the markers of a subfolder. It writes the new ones first, so that a crash leaves nothing
 // unmarked.
-func setMarkers(ctx context.Context, p objstore.Store, server ServerID, r SubfolderSummary, want []marker) (err error) {
+func setMarkers(ctx context.Context, p objstore.Store, server ServerID, r SubfolderSummary,
+	want []abandonmentMarker) (err error) {
 	for _, m := range want {
 		if err == nil && !slices.Contains(r.markers, m) {
 			err = p.Put(ctx, server.path(r.Subfolder, m.String()), 0, strings.NewReader(""))
@@ -246,7 +249,7 @@ func removeObjects(
 		return false, err
 	}
 	if p.Traits().Directory != "" {
-		// These fail unless the directories are empty.
+		// Remove the directories, which fails harmlessly unless they are empty.
 		_ = p.Remove(ctx, server.path(r, ""))
 		_ = p.Remove(ctx, server.Folder())
 	}
@@ -275,14 +278,15 @@ func DeleteAbandoned(ctx context.Context, p objstore.Store, s *FolderSummary) er
 		if err != nil {
 			return err
 		}
-		abandoned := l.abandoned()
+		abandoned := l.abandonedSegments()
 		// An attachment's name doesn't show its branch, so those of a forked series are left to pruning.
-		unforked := slices.DeleteFunc(l.markers, func(m marker) bool { return s.continuesAfter(r.Series, m.After) })
+		unforked := slices.DeleteFunc(l.markers, func(m abandonmentMarker) bool { return s.continuesAfter(r.Series, m.After) })
 		isChosen := func(o listedObject) bool {
 			if n, isSegment := parseSegmentName(o.name); isSegment {
 				return abandoned[n]
 			}
-			return slices.ContainsFunc(unforked, func(m marker) bool { return m.After < o.index && o.index <= m.To.Index })
+			return slices.ContainsFunc(unforked,
+				func(m abandonmentMarker) bool { return m.After < o.index && o.index <= m.To.Index })
 		}
 		if _, err := removeObjects(ctx, p, s.Server, r.Subfolder, isChosen); err != nil {
 			return err

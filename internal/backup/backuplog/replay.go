@@ -25,14 +25,14 @@ import (
 // ReplayResult describes a completed replay.
 type ReplayResult struct {
 	Segments int
-	Digests  int // how many of the server's digests were compared, all successfully
+	Digests  int // number of the server's row digests that the replay matched
 	Erasures []Erasure
 }
 
 // Erasure is the deletion of a room or the erasure of an account. The index before it is the last one with that data.
 type Erasure struct {
 	RestorePoint
-	What string // in the words of the server's log
+	What string // a description, worded as in the server's log
 }
 
 // ErrDiverged means that a replay produced other rows than the server had.
@@ -54,8 +54,8 @@ func (a *Archive) Replay(route RestorePath, base *backup.Backup, scratch string,
 	}
 	defer func() { err = errors.Join(err, r.store.Close()) }()
 	end = line.Start("replaying the log", int64(route.To.Index-route.Base.Index), progress.Items)
-	err = a.fetch(route, func(s *segment) error {
-		line.Set(int64(r.last.Index - mark.Index))
+	err = a.fetchSegments(route, func(s *segment) error {
+		line.Set(int64(r.lastApplied.Index - mark.Index))
 		return errors.Join(a.ctx.Err(), r.add(s, raft.Index(route.To.Index)))
 	})
 	if err == nil {
@@ -80,22 +80,23 @@ type replayer struct {
 	now     time.Duration // the replica's clock, which advances only to make it write its rows
 	result  ReplayResult
 
-	last         raft.Mark      // the last entry applied
+	lastApplied  raft.Mark      // the last entry applied
 	pending      []logtap.Entry // the entries after it
 	pendingBytes int
 
 	// A digest is compared when both its recorded and its computed value are known. Either can come first.
-	recorded, computed map[uint64]row.Digest
+	recordedDigests, computedDigests map[uint64]row.Digest
 }
 
 const (
-	// The replica and its leader have IDs that no configuration contains. A replica that was alone would lead.
+	// The replica and its imaginary leader have IDs that no configuration contains. Otherwise the replica could be the
+	// only voter, and would elect itself.
 	replayID     raft.ID = 1 << 40
 	replayLeader         = replayID + 1
 
 	flushEntries = 4096
 	flushBytes   = 2 << 20
-	// digestWindow is how many entries a digest can lag behind the segment that records it.
+	// digestWindow is the most entries by which a digest's log index can precede the segment that records it.
 	digestWindow = 1 << 16
 )
 
@@ -110,7 +111,8 @@ func newReplayer(base *backup.Backup, dir string) (*replayer, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &replayer{store: store, last: mark, recorded: map[uint64]row.Digest{}, computed: map[uint64]row.Digest{}}
+	r := &replayer{store: store, lastApplied: mark, recordedDigests: map[uint64]row.Digest{},
+		computedDigests: map[uint64]row.Digest{}}
 	recovered, err := store.Recover()
 	if err == nil {
 		voters := []raft.ID{replayID, replayLeader, replayLeader + 1}
@@ -127,13 +129,13 @@ func newReplayer(base *backup.Backup, dir string) (*replayer, error) {
 func (r *replayer) add(s *segment, upTo raft.Index) error {
 	r.result.Segments++
 	for _, e := range s.Entries {
-		if e.Index > r.last.Index && e.Index <= upTo {
+		if e.Index > r.lastApplied.Index && e.Index <= upTo {
 			r.pending = append(r.pending, e)
 			r.pendingBytes += len(e.Data)
 		}
 	}
 	for _, d := range s.Digests {
-		r.recorded[d.Index] = d.Rows
+		r.recordedDigests[d.Index] = d.Rows
 	}
 	if len(r.pending) < flushEntries && r.pendingBytes < flushBytes {
 		return nil
@@ -148,7 +150,7 @@ func (r *replayer) flush() error {
 	r.pending = nil
 	r.pendingBytes = 0
 	for n := len(entries); n > 0; n-- {
-		if _, isRecorded := r.recorded[uint64(entries[n-1].Index)]; isRecorded {
+		if _, isRecorded := r.recordedDigests[uint64(entries[n-1].Index)]; isRecorded {
 			if err := r.apply(entries[:n]); err != nil {
 				return err
 			}
@@ -169,7 +171,7 @@ func (r *replayer) finish(want Link) error {
 	if err := r.flush(); err != nil {
 		return err
 	}
-	if got := logtap.LinkOf(r.last.Index, r.last.Chain); got != want {
+	if got := logtap.LinkOf(r.lastApplied.Index, r.lastApplied.Chain); got != want {
 		return fmt.Errorf("the replay ended at index %d instead of %d, or on another branch", got.Index, want.Index)
 	}
 	if err := r.writeRows(); err != nil {
@@ -180,22 +182,22 @@ func (r *replayer) finish(want Link) error {
 
 func (r *replayer) compareDigests() error {
 	first := uint64(0)
-	for index, want := range r.recorded {
-		got, isComputed := r.computed[index]
+	for index, want := range r.recordedDigests {
+		got, isComputed := r.computedDigests[index]
 		if isComputed && got != want && (first == 0 || index < first) {
 			first = index
 		} else if isComputed && got == want {
 			r.result.Digests++
-			delete(r.recorded, index)
+			delete(r.recordedDigests, index)
 		}
 	}
 	if first != 0 {
 		return fmt.Errorf("%w at index %d: digest %v instead of %v",
-			ErrDiverged, first, r.computed[first], r.recorded[first])
+			ErrDiverged, first, r.computedDigests[first], r.recordedDigests[first])
 	}
 	applied, durable, _, _ := r.machine.Progress()
-	maps.DeleteFunc(r.recorded, func(index uint64, _ row.Digest) bool { return index <= uint64(durable) })
-	maps.DeleteFunc(r.computed, func(index uint64, _ row.Digest) bool { return index+digestWindow < uint64(applied) })
+	maps.DeleteFunc(r.recordedDigests, func(index uint64, _ row.Digest) bool { return index <= uint64(durable) })
+	maps.DeleteFunc(r.computedDigests, func(index uint64, _ row.Digest) bool { return index+digestWindow < uint64(applied) })
 	return nil
 }
 
@@ -206,7 +208,8 @@ func (r *replayer) apply(entries []logtap.Entry) error {
 	}
 	last := &entries[len(entries)-1]
 	msg := &raft.Message{Kind: raft.Append, From: replayLeader, To: replayID, Term: last.Term, Commit: last.Index,
-		Index: r.last.Index, LogTerm: r.last.Term, Chain: r.last.Chain, Entries: make([]raft.Entry, len(entries))}
+		Index: r.lastApplied.Index, LogTerm: r.lastApplied.Term, Chain: r.lastApplied.Chain,
+		Entries: make([]raft.Entry, len(entries))}
 	for i := range entries {
 		msg.Entries[i] = entries[i].Entry
 	}
@@ -219,15 +222,15 @@ func (r *replayer) apply(entries []logtap.Entry) error {
 	}
 	for _, n := range notes {
 		if n.Kind == replica.Administered || n.Kind == replica.AccountEnded {
-			r.noteErasure(&entries[n.Index-r.last.Index-1], n)
+			r.recordErasure(&entries[n.Index-r.lastApplied.Index-1], n)
 		}
 	}
-	r.last = raft.Mark{Index: last.Index, Term: last.Term, Chain: last.Chain}
+	r.lastApplied = raft.Mark{Index: last.Index, Term: last.Term, Chain: last.Chain}
 	return nil
 }
 
-// noteErasure records an entry that has succeeded, if it deleted a room or erased an account.
-func (r *replayer) noteErasure(e *logtap.Entry, n replica.Note) {
+// recordErasure records an entry that has succeeded, if it deleted a room or erased an account.
+func (r *replayer) recordErasure(e *logtap.Entry, n replica.Note) {
 	request, _ := store.DecodeRequest(e.Data) // the replica has just decoded it
 	command := request.Command
 	if wrapper, is := command.(chat.ByOperator); is {
@@ -271,7 +274,7 @@ func (r *replayer) step(in replica.Input) (notes []replica.Note, err error) {
 			return nil, err
 		}
 		if save.Applied != 0 {
-			r.computed[uint64(save.Applied)] = saved.Digest
+			r.computedDigests[uint64(save.Applied)] = saved.Digest
 		}
 		r.machine.Step(r.now, replica.Stored{Saved: saved}, &out)
 	}

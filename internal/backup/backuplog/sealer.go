@@ -14,53 +14,55 @@ import (
 	"parley/internal/server/logtap"
 )
 
-// sealer collects the tap's batches into segments, encrypts them and adds them to the spool. After an error it stops
-// taking batches and retries the same segment, so the segments of a series never overlap.
+// sealer collects batches of log entries from the tap into segments, and seals each segment: it encrypts it and adds it
+// to the spool. After an error it stops taking batches and retries the same segment, so the segments of a series never
+// overlap.
 type sealer struct {
 	*Shipper
-	next func() *logtap.Batch // the tap's Next
+	nextBatch func() *logtap.Batch // the tap's Next
 
-	held       *logtap.Batch // taken from the tap, but not added to the draft yet
-	draft      openSegment
-	wants      []item // attachments that must be in the spool before the draft
-	sealed     item   // the encrypted draft, if ciphertext is not nil
-	ciphertext []byte
+	heldBatch          *logtap.Batch // taken from the tap, but not added to the current segment yet
+	current            openSegment
+	pendingAttachments []spoolItem // attachments to queue before the current segment is sealed
+	sealedItem         spoolItem   // the current segment's spool item, if ciphertext is not nil
+	ciphertext         []byte
 
-	seq       uint64 // of the last segment
-	subfolder Subfolder
-	objects   int // in the subfolder
+	lastSeq            uint64 // sequence number of the last sealed segment
+	subfolder          Subfolder
+	objectsInSubfolder int // number of objects in the subfolder
 
-	// These carry the age of the oldest change that can't be restored over a crash, which would otherwise reset the lag.
-	unsealed, unprotected durableTime
+	// These persist the time of the oldest change that can't be restored yet, so that a crash doesn't reset the
+	// reported lag.
+	unsealedStamp, unprotectedStamp durableTime
 }
 
 // openSegment is the segment that is being collected.
 type openSegment struct {
 	segment
-	recipients  string
-	bytes       int
-	isBacklog   bool      // it has entries from before the server started
-	since       time.Time // when its first entry was captured
-	urgentSince time.Time // the same for its first entry that is not a lease renewal; zero if there is none
+	recipients      string
+	bytes           int
+	isBacklog       bool      // it has entries from before the server started
+	firstCapturedAt time.Time // when its first entry was captured
+	firstChangeAt   time.Time // like firstCapturedAt, but ignoring lease renewals; may be zero
 }
 
 const (
-	// pollInterval is how often the sealer looks at the tap. Together with sealAfter, it makes ten seconds.
+	// pollInterval is how often the sealer polls the tap. It adds up to ten seconds with sealAfter.
 	pollInterval = time.Second
 	sealAfter    = 9 * time.Second
-	// sealRenewalsAfter applies to lease renewals, so that connected but idle users don't cost a request every ten
-	// seconds.
+	// sealRenewalsAfter is the delay before sealing a segment that has only lease renewals. It is long, so that
+	// connected but idle users don't cause an upload every ten seconds.
 	sealRenewalsAfter = 5 * time.Minute
 )
 
 func (d *openSegment) add(b *logtap.Batch) {
 	if len(d.Entries) == 0 {
 		d.After = b.After
-		d.since = b.Since
+		d.firstCapturedAt = b.Since
 	}
-	for i := 0; i < len(b.Entries) && d.urgentSince.IsZero(); i++ {
-		if !isRenewal(&b.Entries[i].Entry) {
-			d.urgentSince = b.Since
+	for i := 0; i < len(b.Entries) && d.firstChangeAt.IsZero(); i++ {
+		if !isLeaseRenewal(&b.Entries[i].Entry) {
+			d.firstChangeAt = b.Since
 		}
 	}
 	d.Entries = append(d.Entries, b.Entries...)
@@ -75,7 +77,7 @@ func (d *openSegment) add(b *logtap.Batch) {
 	}
 }
 
-func isRenewal(e *raft.Entry) bool {
+func isLeaseRenewal(e *raft.Entry) bool {
 	if e.Kind != raft.Command {
 		return false
 	}
@@ -84,105 +86,108 @@ func isRenewal(e *raft.Entry) bool {
 	return is
 }
 
-// isDue reports whether the draft must be sealed now.
-func (d *openSegment) isDue(now time.Time) bool {
+// isDueForSealing reports whether the segment must be encrypted and spooled now.
+func (d *openSegment) isDueForSealing(now time.Time) bool {
 	switch {
 	case len(d.Entries) == 0:
 		return false
 	case d.bytes >= logtap.BatchBytes || d.isBacklog:
 		return true
-	case d.urgentSince.IsZero():
-		return now.Sub(d.since) >= sealRenewalsAfter
+	case d.firstChangeAt.IsZero():
+		return now.Sub(d.firstCapturedAt) >= sealRenewalsAfter
 	}
-	return now.Sub(d.urgentSince) >= sealAfter
+	return now.Sub(d.firstChangeAt) >= sealAfter
 }
 
 // step takes batches and seals segments until nothing is due. If isFinal is set, it also seals an incomplete segment.
 func (s *sealer) step(now time.Time, isFinal bool) error {
 	hadBacklog := s.tap.HasBacklog() // read first, because the tap queues the backlog before it clears this
-	err := s.sealDue(now, isFinal)
+	err := s.sealDueSegments(now, isFinal)
 	if !hadBacklog && err == nil {
-		s.update(func(st *state) { st.backlogSince = time.Time{} })
+		s.updateState(func(st *shipperState) { st.backlogSince = time.Time{} })
 	}
-	s.saveStamps()
+	s.saveLagTimestamps()
 	return err
 }
 
-func (s *sealer) saveStamps() {
-	st := s.snapshot()
-	since := earliest(st.backlogSince, st.draftSince)
-	if !since.IsZero() && s.unsealed.at.IsZero() {
-		_ = s.segments.create() // the stamps are next to the queue; sealing reports an error
+func (s *sealer) saveLagTimestamps() {
+	st := s.currentState()
+	since := earliest(st.backlogSince, st.openSegmentSince)
+	if !since.IsZero() && s.unsealedStamp.at.IsZero() {
+		_ = s.segments.create() // creates the folder for the timestamps; sealing reports any error
 	}
-	s.unsealed.set(since)
-	if st.lacksBase || st.unprotectedSince.IsZero() {
-		s.unprotected.set(st.unprotectedSince)
+	s.unsealedStamp.set(since)
+	if st.lacksFullBackup || st.unprotectedSince.IsZero() {
+		s.unprotectedStamp.set(st.unprotectedSince)
 	}
 }
 
-func (s *sealer) sealDue(now time.Time, isFinal bool) error {
+func (s *sealer) sealDueSegments(now time.Time, isFinal bool) error {
 	for {
-		if s.held == nil {
-			s.held = s.next()
+		if s.heldBatch == nil {
+			s.heldBatch = s.nextBatch()
 		}
-		if err := s.spoolWants(); err != nil {
+		if err := s.queuePendingAttachments(); err != nil {
 			return err
 		}
-		endsSeries := s.held != nil && s.held.Kind != logtap.SeriesContinuation
-		isLast := endsSeries || (isFinal && s.held == nil)
-		// A draft that is merely old still takes the queued batches, so that a backlog yields full segments.
-		isDue := s.draft.isDue(now) && (s.held == nil || s.draft.bytes >= logtap.BatchBytes)
-		if s.ciphertext != nil || isDue || (isLast && len(s.draft.Entries) > 0) {
-			if err := s.seal(); err != nil {
+		endsSeries := s.heldBatch != nil && s.heldBatch.Kind != logtap.SeriesContinuation
+		isLast := endsSeries || (isFinal && s.heldBatch == nil)
+		// A segment that is due only because of its age first takes the queued batches, so that a backlog yields full
+		// segments.
+		isDue := s.current.isDueForSealing(now) && (s.heldBatch == nil || s.current.bytes >= logtap.BatchBytes)
+		if s.ciphertext != nil || isDue || (isLast && len(s.current.Entries) > 0) {
+			if err := s.sealSegment(); err != nil {
 				return err
 			}
 		}
-		if s.held == nil {
+		if s.heldBatch == nil {
 			return nil
 		}
-		s.take(s.held)
-		s.held = nil
+		s.addBatch(s.heldBatch)
+		s.heldBatch = nil
 	}
 }
 
-func (s *sealer) take(b *logtap.Batch) {
+func (s *sealer) addBatch(b *logtap.Batch) {
 	switch b.Kind {
 	case logtap.SeriesEnd:
-		s.draft = openSegment{}
+		s.current = openSegment{}
 		s.beginSeries(Head{Link: Link{Index: uint64(b.After.Index)}})
 		return
 	case logtap.SeriesStart:
 		var series [4]byte
 		rand.Read(series[:])
-		s.draft = openSegment{}
+		s.current = openSegment{}
 		s.subfolder = Subfolder{uint64(b.After.Index), fmt.Sprintf("%x", series)}
-		s.objects = 0
+		s.objectsInSubfolder = 0
 		s.tap.MarkSpooled(s.subfolder.After)
 		s.beginSeries(Head{Series: s.subfolder.Series, Link: logtap.LinkOf(b.After.Index, b.After.Chain)})
 	}
 	if b.IsBacklog {
-		b.Since = earliest(b.Since, s.snapshot().backlogSince)
+		b.Since = earliest(b.Since, s.currentState().backlogSince)
 	}
-	s.draft.add(b)
+	s.current.add(b)
 	for _, f := range b.Files {
-		s.wants = append(s.wants, item{f.Index, b.Since.UnixMilli(), f.Size, s.subfolder, f.Key.String(), wanted})
+		s.pendingAttachments = append(s.pendingAttachments,
+			spoolItem{f.Index, b.Since.UnixMilli(), f.Size, s.subfolder, f.Key.String(), wanted})
 	}
-	s.objects += len(b.Files)
-	s.update(func(st *state) {
-		st.draftSince = s.draft.urgentSince
-		st.recipients = s.draft.recipients
+	s.objectsInSubfolder += len(b.Files)
+	s.updateState(func(st *shipperState) {
+		st.openSegmentSince = s.current.firstChangeAt
+		st.recipients = s.current.recipients
 	})
 }
 
-// spoolWants records the attachments to copy. That must precede the segment, because a restart resumes after it.
-func (s *sealer) spoolWants() error {
-	if len(s.wants) == 0 {
+// queuePendingAttachments queues the attachments that the current segment refers to. That must happen before the
+// segment is spooled, because a restart resumes after the last spooled segment.
+func (s *sealer) queuePendingAttachments() error {
+	if len(s.pendingAttachments) == 0 {
 		return nil
 	}
-	if err := s.attachments.putEmpty(s.wants...); err != nil {
+	if err := s.attachments.putEmpty(s.pendingAttachments...); err != nil {
 		return err
 	}
-	s.wants = nil
+	s.pendingAttachments = nil
 	_, _ = s.listAttachments() // publish the backlog, even if the upload of an earlier attachment hangs
 	wake(s.attachmentsQueued)
 	return nil
@@ -190,47 +195,48 @@ func (s *sealer) spoolWants() error {
 
 var errSpoolFull = errors.New("the spool is full")
 
-func (s *sealer) seal() error {
+func (s *sealer) sealSegment() error {
 	if s.ciphertext == nil {
 		if err := s.encrypt(); err != nil {
 			return err
 		}
 	}
-	if !s.segments.fits(s.snapshot().segments.Bytes, s.sealed.Size) {
+	if !s.segments.fits(s.currentState().segments.Bytes, s.sealedItem.Size) {
 		return errSpoolFull
 	}
-	if err := s.segments.put(s.sealed, bytes.NewReader(s.ciphertext)); err != nil {
+	if err := s.segments.put(s.sealedItem, bytes.NewReader(s.ciphertext)); err != nil {
 		return err
 	}
 	defer wake(s.segmentsQueued)
 	if _, err := s.listSegments(); err != nil {
 		return err
 	}
-	end := uint64(s.draft.Entries[len(s.draft.Entries)-1].Index)
+	end := uint64(s.current.Entries[len(s.current.Entries)-1].Index)
 	s.tap.MarkSpooled(end)
 	s.ciphertext = nil
-	s.draft = openSegment{recipients: s.draft.recipients}
-	s.update(func(st *state) { st.draftSince = time.Time{} })
-	s.objects++
-	if s.objects >= s.maxObjects {
+	s.current = openSegment{recipients: s.current.recipients}
+	s.updateState(func(st *shipperState) { st.openSegmentSince = time.Time{} })
+	s.objectsInSubfolder++
+	if s.objectsInSubfolder >= s.maxObjectsPerSubfolder {
 		s.subfolder.After = end
-		s.objects = 0
+		s.objectsInSubfolder = 0
 	}
 	return nil
 }
 
 func (s *sealer) encrypt() error {
-	to, err := backupcrypt.ParseRecipients(s.draft.recipients)
+	to, err := backupcrypt.ParseRecipients(s.current.recipients)
 	if err != nil {
 		return fmt.Errorf("the setting %s: %w", backupcrypt.Setting, err)
 	}
-	if s.ciphertext, err = s.draft.encode(to); err != nil {
+	if s.ciphertext, err = s.current.encode(to); err != nil {
 		return err
 	}
-	s.seq++
-	s.sealed = item{Seq: s.seq, Size: int64(len(s.ciphertext)), Subfolder: s.subfolder, Object: s.draft.name().String(), State: ready}
-	if !s.draft.urgentSince.IsZero() {
-		s.sealed.Since = s.draft.urgentSince.UnixMilli()
+	s.lastSeq++
+	s.sealedItem = spoolItem{Seq: s.lastSeq, Size: int64(len(s.ciphertext)), Subfolder: s.subfolder,
+		Object: s.current.name().String(), State: ready}
+	if !s.current.firstChangeAt.IsZero() {
+		s.sealedItem.Since = s.current.firstChangeAt.UnixMilli()
 	}
 	return nil
 }

@@ -31,8 +31,8 @@ type segmentHeader struct {
 	Level    uint8
 	From, To Link
 	Date     int64
-	Size     uint64 // of the ciphertext
-	CRC      uint32 // of the ciphertext
+	Size     uint64 // size of the ciphertext
+	CRC      uint32 // checksum of the ciphertext
 }
 
 const (
@@ -40,7 +40,8 @@ const (
 	segmentVersion = 1
 	headerSize     = 8 + 1 + 1 + 2*16 + 8 + 8 + 4 + 4
 
-	// maxSegmentBytes is far more than a server writes. It bounds the memory needed for any other object.
+	// maxSegmentBytes is far larger than any segment that a server writes. It bounds the memory used to read a corrupt
+	// or foreign object.
 	maxSegmentBytes = 64 << 20
 )
 
@@ -105,7 +106,7 @@ func (s *segment) encodeBody() []byte {
 	return b
 }
 
-// checkSegment verifies all that can be verified without a key, including that the segment is the one that was named.
+// checkSegment performs the checks that need no key, including that the segment's header matches its name.
 func checkSegment(data []byte, want segmentName) (h segmentHeader, err error) {
 	end, err := binary.Decode(data, binary.BigEndian, &h)
 	switch {
@@ -156,19 +157,19 @@ func decodeSegment(data []byte, want segmentName, keys backupcrypt.Identities) (
 // decodeBody returns nil if b is malformed. The entries refer to b.
 func decodeBody(b []byte) *segment {
 	r := bodyReader{rest: b}
-	s := &segment{After: raft.Mark{Index: raft.Index(r.number())}}
+	s := &segment{After: raft.Mark{Index: raft.Index(r.readUvarint())}}
 	copy(s.After.Chain[:], r.bytes(uint64(len(s.After.Chain))))
-	for n := r.number(); n > 0 && !r.failed; n-- {
-		s.Digests = append(s.Digests, logtap.Digest{Index: r.number(), Rows: row.Digest{r.number(), r.number()}})
+	for n := r.readUvarint(); n > 0 && !r.failed; n-- {
+		s.Digests = append(s.Digests, logtap.Digest{Index: r.readUvarint(), Rows: row.Digest{r.readUvarint(), r.readUvarint()}})
 	}
 	last := raft.Entry{Index: s.After.Index, Chain: s.After.Chain}
 	for len(r.rest) > 0 && !r.failed {
-		e := raft.Entry{Index: last.Index + 1, Term: raft.Term(r.number())}
-		kind := r.number()
+		e := raft.Entry{Index: last.Index + 1, Term: raft.Term(r.readUvarint())}
+		kind := r.readUvarint()
 		e.Kind = raft.Kind(kind)
-		e.Time = raft.ClusterTime(r.number())
-		date := int64(r.number())
-		e.Data = r.bytes(r.number())
+		e.Time = raft.ClusterTime(r.readUvarint())
+		date := int64(r.readUvarint())
+		e.Data = r.bytes(r.readUvarint())
 		e.Chain = raft.ChainNext(last.Chain, &e)
 		r.failed = r.failed || kind > uint64(raft.Configuration) || e.Index == 0
 		s.Entries = append(s.Entries, logtap.Entry{Entry: e, Date: date})
@@ -186,7 +187,7 @@ type bodyReader struct {
 	failed bool
 }
 
-func (r *bodyReader) number() uint64 {
+func (r *bodyReader) readUvarint() uint64 {
 	n, size := binary.Uvarint(r.rest)
 	if size <= 0 {
 		r.failed = true

@@ -23,24 +23,24 @@ import (
 // Shipper copies one server's log entries and attachments to its backup location. Sealing, uploading segments and
 // copying attachments run in separate goroutines, so that none waits for another.
 type Shipper struct {
-	server     ServerID
-	tap        Tap
-	log        *slog.Logger
-	sources    func(bucket string) (from backupfiles.Sources, done func())
-	maxObjects int
-	sealer     sealer
+	server                 ServerID
+	tap                    Tap
+	log                    *slog.Logger
+	sources                func(bucket string) (from backupfiles.Sources, done func())
+	maxObjectsPerSubfolder int
+	sealer                 sealer
 
-	segments, attachments             *queue
+	segments, attachments             *spoolQueue
 	segmentsQueued, attachmentsQueued chan struct{}
-	receipts                          *receipts
-	listing                           disk.Mutex // makes listing a queue and publishing its backlog atomic
+	receipts                          *receiptStore
+	listingMu                         disk.Mutex // makes listing a queue and publishing its backlog atomic
 
-	// overtaken has the attachments whose upload ended so late that they may also have been spooled. Only
+	// lateUploads holds the attachments whose upload took so long that they may also have been spooled. Only
 	// copyAttachments uses it.
-	overtaken map[string]bool
+	lateUploads map[string]bool
 
 	mu    sync.Mutex
-	state state
+	state shipperState
 }
 
 // Config describes the server that a Shipper works for.
@@ -54,7 +54,7 @@ type Config struct {
 	Sources func(bucket string) (from backupfiles.Sources, done func())
 }
 
-// Tap is the side of a logtap.Tap that a Shipper uses.
+// Tap has the methods of logtap.Tap that a Shipper uses.
 type Tap interface {
 	ResumeAt(Link)
 	HasBacklog() bool
@@ -65,26 +65,28 @@ type Tap interface {
 	Bucket() string
 }
 
-// state is what a Shipper's goroutines share.
-type state struct {
+// shipperState is what a Shipper's goroutines share.
+type shipperState struct {
 	dest    objstore.Store // nil if nothing may be uploaded
-	noStore error          // the reason
+	destErr error          // the reason
 
-	hasBegun   bool // the tap has reported whether the feature is on
-	head       Head
-	recipients string
+	hasTapStarted bool // the tap has reported whether the feature is on
+	head          Head
+	recipients    string
 
-	// unprotectedSince is when the series began, or was found to have no full backup. It is zero if it has one.
+	// unprotectedSince is when the current series of segments began, or was found to have no full backup to start from.
+	// It is zero once there is such a backup.
 	unprotectedSince      time.Time
-	lacksBase             bool      // a survey has confirmed that there is no such backup
-	backlogSince          time.Time // the age of the entries from before the start, until they are in the draft
-	draftSince            time.Time // see draft.urgentSince
+	lacksFullBackup       bool      // a listing has confirmed that there is no such backup
+	backlogSince          time.Time // capture time of unsealed entries from before the server started
+	openSegmentSince      time.Time // see openSegment.firstChangeAt
 	segments, attachments backlog
-	missing               int64 // attachments that could not be copied
+	missingAttachments    int64 // attachments that could not be copied
 
-	// doubts counts the uploads that a Checker must look at soon, and settledDoubts those that it has looked at.
-	doubts, settledDoubts int
-	unreadSince           time.Time // the age of the oldest segment that could not be read back
+	// suspectUploads counts the uploads that a Checker must verify soon, and checkedSuspectUploads those that it has
+	// verified.
+	suspectUploads, checkedSuspectUploads int
+	unverifiedSince                       time.Time // time of the oldest segment that could not be read back
 
 	sealErr, uploadErr, copyErr error
 }
@@ -92,8 +94,9 @@ type state struct {
 // Head is the end of the history that a server has uploaded.
 type Head struct {
 	Series string // empty if the feature is off
-	// Link is the last entry uploaded in this series, or else the entry before the series. If the feature is off, it has
-	// only a log index that no segment of the server's current history exceeds, or 0 if that is unknown.
+	// Link is the last entry uploaded in this series or, before the first upload, the entry before the series. If
+	// continuous backup is off, only its Index is set: an upper bound on the segments of the server's current history,
+	// or 0 if that is unknown.
 	Link   Link
 	Losses int // how many corrupt segments were dropped from the spool
 }
@@ -108,21 +111,21 @@ type Status struct {
 	IsProtected bool
 
 	WaitingFiles int64
-	FileLag      time.Duration // the age of the oldest attachment that waits
-	FileReason   string        // why attachments wait, if that is known
-	MissingFiles int64         // since the server started
+	FileLag      time.Duration // age of the oldest attachment that is not uploaded yet
+	FileReason   string        // why attachments are delayed, if that is known
+	MissingFiles int64         // attachments that could not be copied since the server started
 }
 
 // Open reads the spool and tells the tap where to resume. It must be called after the server has locked its data
 // directory, and before its event loop starts.
 func Open(c Config) *Shipper {
 	root := filepath.Join(c.DataDir, SpoolName)
-	s := &Shipper{server: c.Server, tap: c.Tap, log: c.Log, sources: c.Sources, maxObjects: maxObjects,
-		overtaken:      map[string]bool{},
+	s := &Shipper{server: c.Server, tap: c.Tap, log: c.Log, sources: c.Sources, maxObjectsPerSubfolder: maxObjects,
+		lateUploads:    map[string]bool{},
 		segmentsQueued: make(chan struct{}, 1), attachmentsQueued: make(chan struct{}, 1)}
 	s.segments, s.attachments = queuesOf(c.Disk, root, c.Server)
-	s.sealer = sealer{Shipper: s, next: c.Tap.Next}
-	s.state.noStore = errUnchecked
+	s.sealer = sealer{Shipper: s, nextBatch: c.Tap.Next}
+	s.state.destErr = errUnchecked
 	// A recovered server belongs to a new cluster, which must not extend the old cluster's history.
 	servers, _ := c.Disk.Names(root)
 	for _, name := range servers {
@@ -131,31 +134,32 @@ func Open(c Config) *Shipper {
 			_ = c.Disk.Sync(root)
 		}
 	}
-	s.segments.removeDrafts()
-	s.attachments.removeDrafts()
+	s.segments.removeTempFiles()
+	s.attachments.removeTempFiles()
 	dir := filepath.Dir(s.segments.dir)
-	s.receipts = newReceipts(c.Disk, filepath.Join(dir, "receipts"))
-	s.sealer.unsealed = loadStamp(c.Disk, dir, unsealedPrefix)
-	s.sealer.unprotected = loadStamp(c.Disk, dir, "unprotected-since-")
-	s.state.unprotectedSince = s.sealer.unprotected.at
-	c.Tap.ResumeAt(s.spoolEnd())
+	s.receipts = newReceiptStore(c.Disk, filepath.Join(dir, "receipts"))
+	s.sealer.unsealedStamp = loadDurableTime(c.Disk, dir, unsealedPrefix)
+	s.sealer.unprotectedStamp = loadDurableTime(c.Disk, dir, "unprotected-since-")
+	s.state.unprotectedSince = s.sealer.unprotectedStamp.at
+	c.Tap.ResumeAt(s.lastSpooledEntry())
 	if c.Tap.HasBacklog() {
-		s.state.backlogSince = cmp.Or(s.sealer.unsealed.at, time.Now())
-		s.sealer.saveStamps()
+		s.state.backlogSince = cmp.Or(s.sealer.unsealedStamp.at, time.Now())
+		s.sealer.saveLagTimestamps()
 	}
 	return s
 }
 
 var errUnchecked = errors.New("the backup location has not been checked yet")
 
-// spoolEnd returns the last entry that was sealed, or the zero Link if it is unknown, which causes a full backup.
-func (s *Shipper) spoolEnd() Link {
+// lastSpooledEntry returns the last log entry in the spool. If that is unknown, it returns the zero Link, which causes
+// a new full backup.
+func (s *Shipper) lastSpooledEntry() Link {
 	items, err := s.listSegments()
 	if err != nil || len(items) == 0 {
 		return Link{}
 	}
 	last := items[len(items)-1]
-	s.sealer.seq = last.Seq
+	s.sealer.lastSeq = last.Seq
 	name, _ := parseSegmentName(last.Object)
 	return name.To
 }
@@ -175,14 +179,14 @@ func (s *Shipper) Run(ctx context.Context) {
 	sealed := make(chan struct{})
 	var workers sync.WaitGroup
 	workers.Go(func() {
-		repeat(sealed, s.segmentsQueued, func() error { return s.uploadSegments(uploading) })
-		if s.snapshot().segments.Count > 0 {
+		runWhenWoken(sealed, s.segmentsQueued, func() error { return s.uploadSegments(uploading) })
+		if s.currentState().segments.Count > 0 {
 			_ = s.uploadSegments(uploading) // it logs its error
 		}
 	})
 	workers.Go(func() {
-		repeat(sealed, s.attachmentsQueued, func() error { return s.copyAttachments(uploading) })
-		if s.snapshot().attachments.Count > 0 {
+		runWhenWoken(sealed, s.attachmentsQueued, func() error { return s.copyAttachments(uploading) })
+		if s.currentState().attachments.Count > 0 {
 			_ = s.copyAttachments(uploading) // it logs its error
 		}
 	})
@@ -197,18 +201,18 @@ func (s *Shipper) Run(ctx context.Context) {
 			isFinal = true
 		}
 		err := s.sealer.step(time.Now(), isFinal)
-		s.report("write to the spool", err, func(st *state) *error { return &st.sealErr })
+		s.recordResult("write to the spool", err, func(st *shipperState) *error { return &st.sealErr })
 	}
 	close(sealed)
 	defer time.AfterFunc(finalUploadTimeout, stop).Stop()
 	workers.Wait()
-	s.logUnshipped()
+	s.logUnshippedChanges()
 }
 
-// logUnshipped tells the operator what a stopped server has left out of its backup.
-func (s *Shipper) logUnshipped() {
-	st := s.snapshot()
-	since := earliest(st.draftSince, st.segments.Oldest)
+// logUnshippedChanges tells the operator what a stopped server has left out of its backup.
+func (s *Shipper) logUnshippedChanges() {
+	st := s.currentState()
+	since := earliest(st.openSegmentSince, st.segments.Oldest)
 	if st.attachments.Count == 0 && since.IsZero() {
 		return
 	}
@@ -220,8 +224,8 @@ func (s *Shipper) logUnshipped() {
 		"Keep the disk, because the server uploads them at its next start", details...)
 }
 
-// repeat calls work once, and then whenever it is woken or has failed, until done is closed.
-func repeat(done, woken <-chan struct{}, work func() error) {
+// runWhenWoken calls work once, and then whenever it is woken or has failed, until done is closed.
+func runWhenWoken(done, woken <-chan struct{}, work func() error) {
 	for delay := time.Duration(0); ; {
 		next := woken
 		var retry <-chan time.Time
@@ -251,14 +255,16 @@ func wake(worker chan<- struct{}) {
 // uploadSegments uploads the spooled segments in order, until there are none or one fails.
 func (s *Shipper) uploadSegments(ctx context.Context) (err error) {
 	const perListing = 64
-	defer func() { s.report("upload a segment", err, func(st *state) *error { return &st.uploadErr }) }()
+	defer func() {
+		s.recordResult("upload a segment", err, func(st *shipperState) *error { return &st.uploadErr })
+	}()
 	for {
 		items, err := s.listSegments()
 		if err != nil {
 			return err
 		}
-		first := slices.IndexFunc(items, func(it item) bool { return it.State == ready })
-		if err := s.dropShipped(items); err != nil || first < 0 {
+		first := slices.IndexFunc(items, func(it spoolItem) bool { return it.State == ready })
+		if err := s.deleteShippedSegments(items); err != nil || first < 0 {
 			return err
 		}
 		for _, it := range items[first:min(first+perListing, len(items))] {
@@ -273,11 +279,12 @@ func (s *Shipper) uploadSegments(ctx context.Context) (err error) {
 	}
 }
 
-// dropShipped deletes the uploaded segments, except for the one at which capturing would resume. Once the feature is
-// off it deletes that one too, so that turning it on again doesn't ship what was erased in between.
-func (s *Shipper) dropShipped(items []item) error {
-	st := s.snapshot()
-	isOff := st.hasBegun && st.head.Series == ""
+// deleteShippedSegments deletes the uploaded segments from the spool, except for the last, after which a restart
+// resumes. Once continuous backup is off it deletes that one too, so that turning it on again doesn't upload what was
+// erased in between.
+func (s *Shipper) deleteShippedSegments(items []spoolItem) error {
+	st := s.currentState()
+	isOff := st.hasTapStarted && st.head.Series == ""
 	dropped := false
 	for i, it := range items {
 		if it.State == shipped && (i < len(items)-1 || isOff) {
@@ -293,7 +300,7 @@ func (s *Shipper) dropShipped(items []item) error {
 	return s.segments.disk.Sync(s.segments.dir)
 }
 
-func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
+func (s *Shipper) uploadSegment(ctx context.Context, it spoolItem) error {
 	if it.State != ready {
 		return nil
 	}
@@ -313,7 +320,7 @@ func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
 	} else if err := s.putAndReadBack(ctx, to, it, data); err != nil {
 		return err
 	}
-	s.update(func(st *state) {
+	s.updateState(func(st *shipperState) {
 		if it.Subfolder.Series == st.head.Series && name.To.Index > st.head.Link.Index {
 			st.head.Link = name.To
 		}
@@ -328,12 +335,12 @@ func (s *Shipper) uploadSegment(ctx context.Context, it item) error {
 
 // putAndReadBack uploads a segment and checks that the location returns it. A service that accepts writes but fails to
 // read must not stop the uploads, so the segment is then left to the Checker, and its age counts as lag.
-func (s *Shipper) putAndReadBack(ctx context.Context, to objstore.Store, it item, data []byte) error {
+func (s *Shipper) putAndReadBack(ctx context.Context, to objstore.Store, it spoolItem, data []byte) error {
 	name := s.server.path(it.Subfolder, it.Object)
 	if err := to.Put(ctx, name, it.Size, bytes.NewReader(data)); err != nil {
 		return err
 	}
-	r := receipt{Name: it.Object, Size: it.Size, MD5: fmt.Sprintf("%x", md5.Sum(data))}
+	r := uploadReceipt{Name: it.Object, Size: it.Size, MD5: fmt.Sprintf("%x", md5.Sum(data))}
 	sum, err := readMD5(ctx, to, name, io.Discard)
 	if err == nil && sum != r.MD5 {
 		err = ErrCorrupt
@@ -344,34 +351,34 @@ func (s *Shipper) putAndReadBack(ctx context.Context, to objstore.Store, it item
 	r.IsUnread = err != nil
 	s.receipts.add(to, it.Subfolder, r)
 	if r.IsUnread {
-		s.update(func(st *state) {
-			st.doubts++
+		s.updateState(func(st *shipperState) {
+			st.suspectUploads++
 			if it.Since != 0 {
-				st.unreadSince = earliest(st.unreadSince, time.UnixMilli(it.Since))
+				st.unverifiedSince = earliest(st.unverifiedSince, time.UnixMilli(it.Since))
 			}
 		})
 	}
 	return nil
 }
 
-func (s *Shipper) listSegments() ([]item, error) {
-	return s.list(s.segments, func(st *state) *backlog { return &st.segments })
+func (s *Shipper) listSegments() ([]spoolItem, error) {
+	return s.listQueue(s.segments, func(st *shipperState) *backlog { return &st.segments })
 }
 
-// list lists a queue and publishes its backlog.
-func (s *Shipper) list(q *queue, field func(*state) *backlog) ([]item, error) {
-	s.listing.Lock()
-	defer s.listing.Unlock()
+// listQueue returns the items in a queue, and updates the queue's backlog in the shipper's status.
+func (s *Shipper) listQueue(q *spoolQueue, field func(*shipperState) *backlog) ([]spoolItem, error) {
+	s.listingMu.Lock()
+	defer s.listingMu.Unlock()
 	items, err := q.list()
 	if err == nil {
 		b := backlogOf(items)
-		s.update(func(st *state) { *field(st) = b })
+		s.updateState(func(st *shipperState) { *field(st) = b })
 	}
 	return items, err
 }
 
-// report records the result of an activity, and logs when it starts or stops failing.
-func (s *Shipper) report(activity string, err error, field func(*state) *error) {
+// recordResult records the result of sealing, uploading or copying, and logs when that activity starts or stops failing.
+func (s *Shipper) recordResult(activity string, err error, field func(*shipperState) *error) {
 	if errors.Is(err, context.Canceled) || errors.Is(err, errUnchecked) {
 		return
 	}
@@ -379,7 +386,7 @@ func (s *Shipper) report(activity string, err error, field func(*state) *error) 
 		err = fmt.Errorf("%s: %w", activity, err)
 	}
 	var before error
-	s.update(func(st *state) {
+	s.updateState(func(st *shipperState) {
 		before = *field(st)
 		*field(st) = err
 	})
@@ -390,21 +397,21 @@ func (s *Shipper) report(activity string, err error, field func(*state) *error) 
 	}
 }
 
-func (s *Shipper) update(change func(*state)) {
+func (s *Shipper) updateState(change func(*shipperState)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.state)
 }
 
-func (s *Shipper) snapshot() state {
+func (s *Shipper) currentState() shipperState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.state
 }
 
 func (s *Shipper) beginSeries(head Head) {
-	s.update(func(st *state) {
-		st.hasBegun = true
+	s.updateState(func(st *shipperState) {
+		st.hasTapStarted = true
 		st.head = head
 		if head.Series == "" {
 			st.unprotectedSince = time.Time{}
@@ -416,9 +423,9 @@ func (s *Shipper) beginSeries(head Head) {
 }
 
 func (s *Shipper) destination() (objstore.Store, error) {
-	st := s.snapshot()
-	if st.noStore != nil {
-		return nil, st.noStore
+	st := s.currentState()
+	if st.destErr != nil {
+		return nil, st.destErr
 	}
 	return st.dest, nil
 }
@@ -426,10 +433,10 @@ func (s *Shipper) destination() (objstore.Store, error) {
 // SetDestination sets the backup location. If unusable is not nil, uploads wait, for example for a disk to be mounted.
 func (s *Shipper) SetDestination(p objstore.Store, unusable error) {
 	var isFirst bool
-	s.update(func(st *state) {
-		isFirst = errors.Is(st.noStore, errUnchecked)
+	s.updateState(func(st *shipperState) {
+		isFirst = errors.Is(st.destErr, errUnchecked)
 		st.dest = p
-		st.noStore = unusable
+		st.destErr = unusable
 	})
 	if isFirst {
 		wake(s.segmentsQueued)
@@ -440,17 +447,17 @@ func (s *Shipper) SetDestination(p objstore.Store, unusable error) {
 // Head returns the end of the uploaded history. ok is false until it is known and all earlier series are uploaded,
 // because the folder would appear to have a gap before then.
 func (s *Shipper) Head() (head Head, ok bool) {
-	st := s.snapshot()
-	return st.head, st.hasBegun && (st.segments.Count == 0 || st.segments.First.Series == st.head.Series)
+	st := s.currentState()
+	return st.head, st.hasTapStarted && (st.segments.Count == 0 || st.segments.First.Series == st.head.Series)
 }
 
 // SetProtected records whether the location has a full backup from which the segments of a series can be reached.
 func (s *Shipper) SetProtected(series string, is bool) {
-	s.update(func(st *state) {
+	s.updateState(func(st *shipperState) {
 		if series != st.head.Series {
 			return
 		}
-		st.lacksBase = !is
+		st.lacksFullBackup = !is
 		if is {
 			st.unprotectedSince = time.Time{}
 		} else if st.unprotectedSince.IsZero() {
@@ -461,19 +468,19 @@ func (s *Shipper) SetProtected(series string, is bool) {
 
 // Status returns the progress without blocking. isOn is false if the feature is off.
 func (s *Shipper) Status(now time.Time) (status Status, isOn bool) {
-	st := s.snapshot()
+	st := s.currentState()
 	age := func(since time.Time) time.Duration { return max(now.Sub(cmp.Or(since, now)), 0) }
 	status = Status{
-		Lag: age(earliest(s.tap.Oldest(), st.backlogSince, st.draftSince, st.segments.Oldest, st.unreadSince,
+		Lag: age(earliest(s.tap.Oldest(), st.backlogSince, st.openSegmentSince, st.segments.Oldest, st.unverifiedSince,
 			st.unprotectedSince)),
 		IsProtected: st.unprotectedSince.IsZero(), Index: st.head.Link.Index, SpoolBytes: st.segments.Bytes + st.attachments.Bytes,
-		WaitingFiles: int64(st.attachments.Count), FileLag: age(st.attachments.Oldest), MissingFiles: st.missing,
+		WaitingFiles: int64(st.attachments.Count), FileLag: age(st.attachments.Oldest), MissingFiles: st.missingAttachments,
 	}
 	if err := cmp.Or(st.uploadErr, st.sealErr); err != nil {
 		status.Reason = err.Error()
 	} else if !st.unprotectedSince.IsZero() {
 		status.Reason = "it is waiting for a full backup"
-	} else if !st.unreadSince.IsZero() {
+	} else if !st.unverifiedSince.IsZero() {
 		status.Reason = "the uploaded segments cannot be read back"
 	}
 	if st.copyErr != nil {

@@ -51,7 +51,7 @@ func newFakeServer(t testing.TB) *fakeServer {
 func (f *fakeServer) open() {
 	f.Shipper = Open(f.config)
 	f.SetDestination(f.dest, nil)
-	f.sealer.next = func() *logtap.Batch {
+	f.sealer.nextBatch = func() *logtap.Batch {
 		select {
 		case b := <-f.batches:
 			return b

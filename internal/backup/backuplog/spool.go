@@ -21,9 +21,9 @@ import (
 // SpoolName is the folder in a data directory where ciphertext waits for its upload.
 const SpoolName = "backup-spool"
 
-// queue is one of the spool's two folders, for segments or for attachments. Its file names are its whole state, so a
-// crash can't leave it inconsistent, and an outage uses no memory.
-type queue struct {
+// spoolQueue is one of the spool's two folders, for segments or for attachments. Its file names are its whole state, so
+// a crash can't leave it inconsistent, and an outage uses no memory.
+type spoolQueue struct {
 	disk disk.Disk
 	dir  string
 
@@ -31,76 +31,79 @@ type queue struct {
 }
 
 // queuesOf returns a server's queues in the spool at root.
-func queuesOf(d disk.Disk, root string, server ServerID) (segments, attachments *queue) {
+func queuesOf(d disk.Disk, root string, server ServerID) (segments, attachments *spoolQueue) {
 	dir := filepath.Join(root, string(server))
-	return &queue{disk: d, dir: filepath.Join(dir, "segments")}, &queue{disk: d, dir: filepath.Join(dir, "attachments")}
+	return &spoolQueue{disk: d, dir: filepath.Join(dir, "segments")},
+		&spoolQueue{disk: d, dir: filepath.Join(dir, "attachments")}
 }
 
-// item is a file in a queue.
-type item struct {
+// spoolItem is a file in a queue.
+type spoolItem struct {
 	Seq       uint64 // the order of uploads
 	Since     int64  // when its oldest change was captured, in Unix milliseconds; 0 if it has only lease renewals
 	Size      int64
 	Subfolder Subfolder
-	Object    string // its name in the subfolder
-	State     itemState
+	Object    string // the name under which it is uploaded
+	State     spoolItemState
 }
 
-type itemState string
+type spoolItemState string
 
 const (
 	// ready is an item that contains the object to upload.
-	ready itemState = "ready"
+	ready spoolItemState = "ready"
 	// shipped is the last segment that was uploaded. It is kept because capturing resumes at its end.
-	shipped itemState = "shipped"
-	// wanted is an empty file that stands for an attachment on the server's disk. Its Object is the attachment's key.
-	wanted itemState = "wanted"
-	// origin is an empty file that accompanies a ready attachment, so that a corrupt one can be detected and taken from
-	// the server's disk again. It is the wanted item, with a dot and the MD5 of the ciphertext added to its Object.
-	origin itemState = "origin"
+	shipped spoolItemState = "shipped"
+	// wanted is an empty file that queues an attachment which is still on the server's disk. Its Object is the
+	// attachment's key.
+	wanted spoolItemState = "wanted"
+	// origin is an empty marker file that accompanies an encrypted attachment in the spool. It lets the shipper detect
+	// corruption and read the attachment from the server's disk again. Its Object is the attachment's key, a dot and
+	// the MD5 of the ciphertext.
+	origin spoolItemState = "origin"
 )
 
 var itemPattern = regexp.MustCompile(`^(\d{1,19})_(\d{1,18})_(\d{1,18})_([^_]+)_([^_]+)\.(ready|shipped|wanted|origin)$`)
 
-func (it item) fileName() string {
+func (it spoolItem) fileName() string {
 	return fmt.Sprintf("%d_%d_%d_%v_%s.%s", it.Seq, it.Since, it.Size, it.Subfolder, it.Object, it.State)
 }
 
-func parseItem(name string) (it item, ok bool) {
+func parseSpoolItem(name string) (it spoolItem, ok bool) {
 	parts := itemPattern.FindStringSubmatch(name)
 	if parts == nil {
 		return it, false
 	}
 	subfolder, ok := parseSubfolder(parts[4])
-	return item{parseNumber(parts[1]), int64(parseNumber(parts[2])), int64(parseNumber(parts[3])), subfolder, parts[5],
-		itemState(parts[6])}, ok
+	return spoolItem{parseNumber(parts[1]), int64(parseNumber(parts[2])), int64(parseNumber(parts[3])), subfolder, parts[5],
+		spoolItemState(parts[6])}, ok
 }
 
-func (q *queue) path(it item) string { return filepath.Join(q.dir, it.fileName()) }
+func (q *spoolQueue) path(it spoolItem) string { return filepath.Join(q.dir, it.fileName()) }
 
 // list returns the items in upload order, without their origins.
-func (q *queue) list() ([]item, error) {
+func (q *spoolQueue) list() ([]spoolItem, error) {
 	items, err := q.listAll()
-	return slices.DeleteFunc(items, func(it item) bool { return it.State == origin }), err
+	return slices.DeleteFunc(items, func(it spoolItem) bool { return it.State == origin }), err
 }
 
-func (q *queue) listAll() ([]item, error) {
+func (q *spoolQueue) listAll() ([]spoolItem, error) {
 	names, err := q.disk.Names(q.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	items := make([]item, 0, len(names))
+	items := make([]spoolItem, 0, len(names))
 	for _, name := range names {
-		if it, ok := parseItem(name); ok {
+		if it, ok := parseSpoolItem(name); ok {
 			items = append(items, it)
 		}
 	}
-	slices.SortStableFunc(items, func(a, b item) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortStableFunc(items, func(a, b spoolItem) int { return cmp.Compare(a.Seq, b.Seq) })
 	return items, err
 }
 
 // create durably creates the queue's folder and the two above it, if necessary.
-func (q *queue) create() error {
+func (q *spoolQueue) create() error {
 	if _, err := q.disk.Stat(q.dir); err == nil && q.isCreated.Load() {
 		return nil
 	}
@@ -118,12 +121,12 @@ func (q *queue) create() error {
 }
 
 // put durably adds an item with the contents of r.
-func (q *queue) put(it item, r io.Reader) error {
-	return q.putThen(it, r, func() error { return nil })
+func (q *spoolQueue) put(it spoolItem, r io.Reader) error {
+	return q.putWithCallback(it, r, func() error { return nil })
 }
 
-// putThen is like put, but calls written before the item appears.
-func (q *queue) putThen(it item, r io.Reader, written func() error) error {
+// putWithCallback is like put, but calls written before the item appears.
+func (q *spoolQueue) putWithCallback(it spoolItem, r io.Reader, written func() error) error {
 	if err := q.create(); err != nil {
 		return err
 	}
@@ -136,7 +139,7 @@ func (q *queue) putThen(it item, r io.Reader, written func() error) error {
 }
 
 // putEmpty durably adds empty items, with a single sync. After an error, it still syncs the items that it has added.
-func (q *queue) putEmpty(items ...item) error {
+func (q *spoolQueue) putEmpty(items ...spoolItem) error {
 	if err := q.create(); err != nil {
 		return err
 	}
@@ -153,15 +156,15 @@ func (q *queue) putEmpty(items ...item) error {
 	return q.disk.Sync(q.dir)
 }
 
-func (q *queue) remove(it item) error {
+func (q *spoolQueue) remove(it spoolItem) error {
 	if err := q.disk.Remove(q.path(it)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// removeDrafts deletes the temporary files that a crash has left. It must not run concurrently with put.
-func (q *queue) removeDrafts() {
+// removeTempFiles deletes the temporary files that a crash has left. It must not run concurrently with put.
+func (q *spoolQueue) removeTempFiles() {
 	names, _ := q.disk.Names(q.dir) // the next start tries again
 	for _, name := range names {
 		if strings.HasSuffix(name, ".new") {
@@ -175,10 +178,10 @@ type backlog struct {
 	Count  int
 	Bytes  int64     // the disk space that they use
 	Oldest time.Time // when the oldest change was captured; zero if there is none
-	First  Subfolder // of the next item
+	First  Subfolder // the subfolder of the next item to upload
 }
 
-func backlogOf(items []item) (b backlog) {
+func backlogOf(items []spoolItem) (b backlog) {
 	const block = 4096
 	for _, it := range items {
 		if it.State == shipped {
@@ -209,7 +212,7 @@ func earliest(times ...time.Time) (first time.Time) {
 const (
 	// maxQueueBytes limits each of the two queues.
 	maxQueueBytes = 256 << 20
-	// reservedBytes is the free space that the spool leaves to the chat, which rejects uploads below 128 MiB.
+	// reservedBytes is the free disk space that the spool leaves for the server, which rejects uploads below 128 MiB.
 	reservedBytes = 256 << 20
 	// minQueueBytes may be used even on a disk with less free space, so that shipping continues there.
 	minQueueBytes = 4 << 20
@@ -220,7 +223,7 @@ func fitsSpool(used, size, free int64) bool {
 	return used+size <= minQueueBytes || (used+size <= maxQueueBytes && free-size >= reservedBytes)
 }
 
-func (q *queue) fits(used, size int64) bool {
+func (q *spoolQueue) fits(used, size int64) bool {
 	free, _, err := q.disk.Space(q.dir)
 	if err != nil {
 		free = size + reservedBytes // the free space is unknown

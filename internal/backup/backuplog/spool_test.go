@@ -31,7 +31,7 @@ func (d *fillingDisk) Sync(path string) error {
 func TestQueueSyncsItemsAddedBeforeAnError(t *testing.T) {
 	d := &fillingDisk{room: 1}
 	_, q := queuesOf(d, t.TempDir(), "server")
-	err := q.putEmpty(item{Seq: 1, State: wanted}, item{Seq: 2, State: wanted})
+	err := q.putEmpty(spoolItem{Seq: 1, State: wanted}, spoolItem{Seq: 2, State: wanted})
 	if !errors.Is(err, syscall.ENOSPC) || d.unsynced != 0 {
 		t.Errorf("got %v and %d unsynced items, want a full disk and none", err, d.unsynced)
 	}

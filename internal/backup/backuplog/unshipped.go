@@ -18,7 +18,7 @@ import (
 // location, that is the only copy of the latest changes.
 type UnshippedSpool struct {
 	Last   uint64 // the highest log index in the segments; 0 if there are none
-	Series string // of that segment
+	Series string // the series of the last segment
 
 	files map[string]spooledFile // by their path in a backup location
 }
@@ -53,9 +53,9 @@ func ReadUnshipped(dirs ...string) (u UnshippedSpool, err error) {
 // HasFinished reports whether a running server has made its last upload after continuous backup was turned off.
 func HasFinished(dataDir string, server ServerID) bool {
 	segments, attachments := queuesOf(disk.System{}, filepath.Join(dataDir, SpoolName), server)
-	// Check the stamp first, because it is removed only once its segment is in the queue.
+	// Check the timestamp file first, because it is removed only after its segment is in the queue.
 	stamps, _ := segments.disk.Names(filepath.Dir(segments.dir)) // the server may have no spool
-	hasItems := func(q *queue) bool {
+	hasItems := func(q *spoolQueue) bool {
 		items, err := q.list()
 		return err != nil || len(items) > 0
 	}
@@ -63,7 +63,7 @@ func HasFinished(dataDir string, server ServerID) bool {
 	return !slices.ContainsFunc(stamps, isUnsealed) && !hasItems(segments) && !hasItems(attachments)
 }
 
-func (u *UnshippedSpool) add(server ServerID, q *queue) error {
+func (u *UnshippedSpool) add(server ServerID, q *spoolQueue) error {
 	items, err := q.list()
 	for _, it := range items {
 		if it.State != ready {
@@ -78,15 +78,16 @@ func (u *UnshippedSpool) add(server ServerID, q *queue) error {
 	return err
 }
 
-// AddTo returns a view of a backup location for reading, in which the uploads appear to have finished.
-func (u UnshippedSpool) AddTo(p objstore.Store) objstore.Store { return completedStore{p, u.files} }
+// AddTo returns a read-only view of a backup location that also contains the spooled objects, as if they had been
+// uploaded.
+func (u UnshippedSpool) AddTo(p objstore.Store) objstore.Store { return storeWithSpool{p, u.files} }
 
-type completedStore struct {
+type storeWithSpool struct {
 	objstore.Store
 	files map[string]spooledFile
 }
 
-func (p completedStore) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (p storeWithSpool) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, err := p.Store.Get(ctx, name)
 	if f, isSpooled := p.files[name]; isSpooled && errors.Is(err, fs.ErrNotExist) {
 		return os.Open(f.path)
@@ -94,7 +95,7 @@ func (p completedStore) Get(ctx context.Context, name string) (io.ReadCloser, er
 	return r, err
 }
 
-func (p completedStore) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
+func (p storeWithSpool) List(ctx context.Context, folder string) ([]objstore.Entry, error) {
 	entries, err := p.Store.List(ctx, folder)
 	for path, f := range p.files {
 		rest, isInside := strings.CutPrefix(path, folder+"/")

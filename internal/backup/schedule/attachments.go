@@ -24,32 +24,33 @@ import (
 
 // attachmentCheck is the result of the scheduler's last check of the shared attachment folder.
 type attachmentCheck struct {
-	backupName string    // the latest backup at the time of the check
-	readAt     time.Time // when that backup had last been verified
-	problem    string
-	missing    int64 // how many attachments that backup lacked
+	backupName       string    // the latest backup at the time of the check
+	backupVerifiedAt time.Time // when that backup had last been verified
+	problem          string
+	missingCount     int64 // how many attachments that backup lacked
 	// needsRepair is true if copies were lost or found to be corrupt after that backup had been taken.
 	needsRepair bool
 
-	retryAt  time.Time // when the result expires
-	olderDue time.Time // when the attachments of the earlier backups must be checked again
+	retryAt           time.Time // when the result expires
+	olderBackupsDueAt time.Time // when the attachments of the earlier backups must be checked again
 }
 
 // copySelection selects the copies that a check reads, like backupfiles.Folder.Recheck.
 type copySelection func([]chat.File) []chat.File
 
 // checkAttachmentsIfDue runs checkAttachments if the latest backup has been reread or the previous result has expired.
-// On a disk, it also reads the next 24th of the copies every hour.
+// On a disk, it also reads 1/24 of the attachment copies every hour.
 func (s *scheduler) checkAttachmentsIfDue(ctx context.Context) {
-	last := s.folder.find(s.plan.last)
+	last := s.folder.find(s.plan.lastBackup)
 	if !last.isIntact(s.now()) {
 		s.lastFileCheck = attachmentCheck{}
 		return
 	}
 	before := s.lastFileCheck
 	hour := s.now().Unix() / 3600
-	from := cmp.Or(s.copiesReadInHour, hour)
-	isFresh := last.name == before.backupName && last.readAt.Equal(before.readAt) && s.now().Before(before.retryAt)
+	from := cmp.Or(s.lastCopyCheckHour, hour)
+	isFresh := last.name == before.backupName && last.verifiedAt.Equal(before.backupVerifiedAt) &&
+		s.now().Before(before.retryAt)
 	isReadingDue := !s.folder.isMetered() && hour > from && (before.problem == "" || !isFresh)
 	if isFresh && !isReadingDue {
 		return
@@ -66,27 +67,28 @@ func (s *scheduler) checkAttachmentsIfDue(ctx context.Context) {
 	if !s.checkAttachments(ctx, selection) {
 		return
 	}
-	if isReadingDue || hour < from || s.copiesReadInHour == 0 {
-		s.copiesReadInHour = hour
-		s.saveProgress(copiesReadKey, hour)
+	if isReadingDue || hour < from || s.lastCopyCheckHour == 0 {
+		s.lastCopyCheckHour = hour
+		s.saveRereadProgress(copiesReadKey, hour)
 	}
 	s.suspectFiles = nil
-	if s.lastFileCheck.missing > before.missing {
+	if s.lastFileCheck.missingCount > before.missingCount {
 		s.lastFileCheck.needsRepair = true
 	}
 }
 
-// checkAttachments checks that the shared folder has the attachments of the backups, and reports whether it could tell.
-// The latest backup must be intact.
+// checkAttachments checks that the shared folder has the attachments of the backups, and reports whether the check
+// completed. The latest backup must be intact.
 func (s *scheduler) checkAttachments(ctx context.Context, selection copySelection) bool {
-	last := s.folder.find(s.plan.last)
+	last := s.folder.find(s.plan.lastBackup)
 	before := s.lastFileCheck
 	now := s.now()
-	next := attachmentCheck{backupName: last.name, readAt: last.readAt, olderDue: now.Add(attachmentCheckInterval)}
-	backups := s.folder.files
-	if s.folder.isMetered() && last.name == before.backupName && now.Before(before.olderDue) && selection == nil {
+	next := attachmentCheck{backupName: last.name, backupVerifiedAt: last.verifiedAt,
+		olderBackupsDueAt: now.Add(attachmentCheckInterval)}
+	backups := s.folder.ownBackups
+	if s.folder.isMetered() && last.name == before.backupName && now.Before(before.olderBackupsDueAt) && selection == nil {
 		backups = []*backupFile{last}
-		next.olderDue = before.olderDue
+		next.olderBackupsDueAt = before.olderBackupsDueAt
 	}
 	findings := s.versions.Findings
 	err := s.findMissingFiles(ctx, backups, selection)
@@ -97,19 +99,19 @@ func (s *scheduler) checkAttachments(ctx context.Context, selection copySelectio
 	next.retryAt = now.Add(min(recentCheckInterval*time.Duration(1+s.versions.Len()/1000), attachmentCheckInterval))
 	if !s.folder.isMetered() {
 		next.retryAt = now.Add(diskCheckInterval)
-	} else if next.olderDue.Before(next.retryAt) {
-		next.retryAt = next.olderDue
+	} else if next.olderBackupsDueAt.Before(next.retryAt) {
+		next.retryAt = next.olderBackupsDueAt
 	}
 	if err == nil {
 		s.findLostAttachments(backups, s.versions.Findings > findings)
 	}
-	next.missing = last.missingFiles.Files
+	next.missingCount = last.missingFiles.Files
 	next.needsRepair = (before.needsRepair && last.name == before.backupName) || s.versions.Findings > findings
 	if err != nil {
 		next.problem = "cannot check the attachments of the latest backup: " + err.Error()
 		next.retryAt = s.now().Add(bucketRetryInterval)
-		next.olderDue = time.Time{}
-		next.missing = before.missing
+		next.olderBackupsDueAt = time.Time{}
+		next.missingCount = before.missingCount
 	} else if l := last.missingFiles; l.Files > 0 {
 		next.problem = fmt.Sprintf("a restore of the latest backup would lack %s: %s",
 			textformat.FilesAndBytes(l.Files, l.Bytes), s.explainMissingFiles(l))
@@ -120,7 +122,7 @@ func (s *scheduler) checkAttachments(ctx context.Context, selection copySelectio
 		s.log.Warn(next.problem)
 	}
 	s.lastFileCheck = next
-	if objstore.IsMissingOrCorrupt(err) { // a backup or its manifest has decayed
+	if objstore.IsMissingOrCorrupt(err) { // a backup or its manifest is corrupt
 		s.reverifyBackups()
 	}
 	return err == nil
@@ -154,7 +156,8 @@ func (s *scheduler) findMissingFiles(ctx context.Context, backups []*backupFile,
 	err := s.folder.checkFiles(ctx, shared, backups, s.now())
 	if s.versions.IsEdited {
 		data := s.versions.Encode()
-		// The next check tries again, and a corrupt copy is reported until the file has led to its replacement.
+		// If saving fails, the next check tries again. A corrupt copy is replaced only once this file lists it, and is
+		// reported until then.
 		s.versions.IsEdited = durable.Replace(filepath.Join(s.data.Path, versionsFile), func(draft *os.File) error {
 			_, err := draft.Write(data)
 			return err
@@ -186,17 +189,17 @@ func (s *scheduler) explainMissingFiles(l backupfiles.MissingSummary) string {
 	return s.plan.Dir + " does not have enough space for them. " + elsewhere
 }
 
-// sweepFiles deletes the attachments that only the pruned backups needed.
-func (s *scheduler) sweepFiles(ctx context.Context) {
+// deleteUnusedAttachments deletes the attachments that only the pruned backups needed.
+func (s *scheduler) deleteUnusedAttachments(ctx context.Context) {
 	var bytes int64
-	for _, b := range s.folder.files {
+	for _, b := range s.folder.ownBackups {
 		bytes += b.info.Size
 	}
 	defer s.warnIfSlow(bytes, s.plan.Dir+" did not respond")()
 	err := s.folder.deleteUnusedFiles(ctx, s.folder.prefix)
-	s.sweepNote = ""
+	s.keptCopiesReason = ""
 	if errors.As(err, new(*backupfiles.UnreadableBackupError)) { // the ledger reports that backup
-		s.sweepNote = "unused attachments are kept, because " + err.Error()
+		s.keptCopiesReason = "unused attachments are kept, because " + err.Error()
 	} else if err != nil && ctx.Err() == nil {
 		s.lastErr = fmt.Errorf("cannot delete the attachments of old backups: %w", err)
 		s.log.Error("cannot delete the attachments of old backups", "err", err)

@@ -37,7 +37,7 @@ func (n *bucketNights) startIn(data string) {
 	buckettest.WriteCredentials(n.t, data, buckettest.BucketSecret)
 	n.start(data, remembered.Settings{"backups": n.s3.URL + "/backups?region=test&unencrypted=yes", "backup-keep": "2"})
 	n.freeSpace = func(string) (int64, bool) { return 0, false }
-	n.create = func(ctx context.Context, o BackupSpec) error {
+	n.createBackup = func(ctx context.Context, o BackupSpec) error {
 		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		var b bytes.Buffer
@@ -114,18 +114,18 @@ func TestRefusingBucketLosesNoBackup(t *testing.T) {
 // A backup that the bucket does not give is read again later. One that is damaged is replaced.
 func TestBackupInBucketIsReadBeforeItCounts(t *testing.T) {
 	n := newBucketNights(t)
-	first := n.plan.last
+	first := n.plan.lastBackup
 	n.startIn(n.data.Path)
 	n.s3.Refuses.Store(".backup")
 	n.pass(time.Minute)
 	n.s3.Refuses.Store("")
 	n.pass(time.Minute)
-	if n.plan.last != first || n.state.statusAt(n.clock).Error != "" {
-		t.Errorf("the latest is %s, want %s: %v", n.plan.last, first, n.state.statusAt(n.clock))
+	if n.plan.lastBackup != first || n.state.statusAt(n.clock).Error != "" {
+		t.Errorf("the latest is %s, want %s: %v", n.plan.lastBackup, first, n.state.statusAt(n.clock))
 	}
 	n.must(n.storage().Put(t.Context(), first, 4, strings.NewReader("PARL")))
 	n.pass(time.Hour)
-	if n.plan.last == first || !strings.Contains(n.said.String(), "cut short") {
+	if n.plan.lastBackup == first || !strings.Contains(n.said.String(), "cut short") {
 		t.Errorf("a damaged backup still counts: %s", n.said.String())
 	}
 }

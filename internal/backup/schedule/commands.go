@@ -13,15 +13,15 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// This file has what the commands need to show and delete a server's backups, whether or not the server is running.
+// This file lets commands list, check and delete a server's backups, whether or not the server is running.
 
 // CheckResult is the result of checking one backup.
 type CheckResult struct {
 	Name         string
 	Problem      string // empty if the backup is good
-	Recipients   string // their fingerprint; empty if the backup is not encrypted
+	Recipients   string // fingerprint of the encryption keys; empty if unencrypted
 	MissingFiles []chat.FileID
-	IsNewDamage  bool // the server believes that the backup is in a better state
+	IsNewDamage  bool // the server doesn't know about this problem yet
 }
 
 // Check verifies the server's backups in the plan's location, newest first. hasGood is true if the current cluster has
@@ -33,15 +33,15 @@ func Check(ctx context.Context, data DataDir, home *serverdir.Home, plan Plan) (
 	}
 	now := time.Now()
 	l, _ := loadLedger(data.Path)
-	for _, b := range f.files {
-		list = append(list, CheckResult{b.name, b.problem(now), b.recipients, b.missingFiles.IDs, l.isUnaware(b)})
+	for _, b := range f.ownBackups {
+		list = append(list, CheckResult{b.name, b.problem(now), b.recipients, b.missingFiles.IDs, l.lacksReportedDamage(b)})
 	}
 	return list, f.newestGood(now) != nil, nil
 }
 
 // Inventory is the result of TakeInventory.
 type Inventory struct {
-	Folders  []*Folder // the former ones, and then the current one
+	Folders  []*Folder // the former folders, followed by the current one
 	Unlisted []string  // a warning for each former folder that can't be read
 	// HasGood is true if the current folder has a good backup.
 	HasGood bool
@@ -62,11 +62,11 @@ func TakeInventory(
 	if err := f.listAndVerify(ctx, withFiles); err != nil {
 		return found, err
 	}
-	if _, err := f.surveyLog(ctx); err != nil {
+	if _, err := f.findAbandonedSegments(ctx); err != nil {
 		return found, err
 	}
 	f.findLeftovers(ctx, plan.recipient != "")
-	f.findBeyondKeep(plan)
+	f.findSurplusBackups(plan)
 	if b := f.newestGood(time.Now()); b != nil {
 		found.HasGood = true
 		found.IsUnencrypted = f.isUnencrypted[b.name]
@@ -79,16 +79,17 @@ func TakeInventory(
 	return found, nil
 }
 
-// findBeyondKeep adds the backups that only their period keeps to the leftovers. Only the server knows which backups the
-// segments start from, so it assumes that any extra backup follows a gap, and that an abandoned branch needs them all.
-func (f *Folder) findBeyondKeep(plan Plan) {
-	if f.hasAbandoned || !f.find(plan.last).isIntact(time.Now()) {
+// findSurplusBackups adds to the leftovers the backups that exceed backup-keep and remain only because their retention
+// period hasn't passed. A command can't tell which backups the segments start from. It therefore assumes that segments
+// start from each on-demand backup, and that an abandoned branch needs all backups.
+func (f *Folder) findSurplusBackups(plan Plan) {
+	if f.hasAbandonedSegments || !f.find(plan.lastBackup).isIntact(time.Now()) {
 		return
 	}
-	if slices.Contains(f.logServers, f.logServer()) {
-		f.needed = strings.Fields(plan.extra)
+	if slices.Contains(f.serversWithSegments, f.shipperID()) {
+		f.neededBackups = strings.Fields(plan.extraBackups)
 	}
-	for _, b := range f.beyondKeep(plan, time.Now()) {
+	for _, b := range f.surplusBackups(plan, time.Now()) {
 		f.Leftovers = append(f.Leftovers, Leftover{LeftoverBeyondKeep, b.name, f.isUnencrypted[b.name]})
 	}
 }
@@ -109,8 +110,8 @@ func (f *Folder) IsOfThisCluster(ctx context.Context, name string) bool {
 // DeleteLeftovers deletes f.Leftovers and the attachments that no other backup needs. It calls deleted with the path of
 // each leftover.
 func (f *Folder) DeleteLeftovers(ctx context.Context, deleted func(path string)) error {
-	if f.isFormer {
-		defer requestFormerScan(f.data.Path)
+	if f.isFormerLocation {
+		defer requestFormerFolderScan(f.data.Path)
 	} else if err := announceDeletion(f.data.Path, f.Leftovers); err != nil {
 		return fmt.Errorf("tell the server about the deletion: %w", err)
 	}
@@ -126,7 +127,7 @@ func (f *Folder) DeleteLeftovers(ctx context.Context, deleted func(path string))
 	owner := f.prefix
 	// The server may be writing a backup here, so clean up under a different owner name, which leaves the server's
 	// claim on its attachments in place.
-	if !f.isFormer {
+	if !f.isFormerLocation {
 		owner = "delete-" + owner
 	}
 	if err := f.deleteUnusedFiles(ctx, owner); err != nil {

@@ -55,8 +55,8 @@ func (s *Service) OpenShipper(ctx context.Context, tap *logtap.Tap, log *slog.Lo
 	return shipper.Run
 }
 
-// A lag is a problem once it is far longer than a healthy destination would cause. A large attachment can take any time,
-// so attachments are a problem only if they are also failing.
+// An upload lag counts as a problem once it is far longer than a healthy destination would cause. A large attachment
+// can take any time, so delayed attachments count only if their uploads are also failing.
 const (
 	maxLag     = time.Minute
 	maxFileLag = 10 * time.Minute
@@ -87,56 +87,57 @@ func (d mountedDirectory) Put(ctx context.Context, name string, size int64, r io
 	return d.Dir.Put(ctx, name, size, r)
 }
 
-// directShipper tells the shipper where to upload.
-func (s *scheduler) directShipper() {
+// setShipperDestination tells the shipper where to upload.
+func (s *scheduler) setShipperDestination() {
 	switch shipper := s.state.shipper.Load(); {
 	case shipper == nil:
 	case s.folder.directory() == "":
 		shipper.SetDestination(s.folder.store, nil)
-	case s.plan.last == "":
+	case s.plan.lastBackup == "":
 		shipper.SetDestination(nil, errors.New("there is no full backup in "+s.plan.Dir+" yet"))
 	default:
 		shipper.SetDestination(mountedDirectory{objstore.Dir(s.plan.Dir), s.plan.lastMountPoint}, nil)
 	}
 }
 
-// logCheck is the result of the scheduler's last survey of the server's segments.
-type logCheck struct {
-	series string
-	inputs string // what it depended on
-	start  uint64 // see backuplog.PrunePlan
-	err    error
-	pause  time.Duration // until nextAt
-	nextAt time.Time
+// segmentSurvey is the result of the scheduler's last listing of the server's segments.
+type segmentSurvey struct {
+	series     string
+	inputsKey  string // the state that the result depends on
+	startIndex uint64 // see backuplog.PrunePlan
+	err        error
+	pause      time.Duration // until nextAt
+	nextAt     time.Time
 }
 
 // logCheckInterval is the longest time between surveys, each of which costs one listing per thousand segments.
 const logCheckInterval = 6 * time.Hour
 
-// pruneLog surveys and prunes the server's segments if the full backups or the series have changed. It reports whether
-// s.folder.pinned and s.folder.needed are up to date.
-func (s *scheduler) pruneLog(ctx context.Context) bool {
+// pruneSegments lists and prunes the server's segments if the full backups or the series have changed. It reports
+// whether s.folder.pinnedBackups and s.folder.neededBackups are up to date.
+func (s *scheduler) pruneSegments(ctx context.Context) bool {
 	f := s.folder
-	head, isSettled := s.logHead()
-	hasSegments := slices.Contains(f.logServers, f.logServer())
+	head, isSettled := s.lastUploadedHead()
+	hasSegments := slices.Contains(f.serversWithSegments, f.shipperID())
 	if !isSettled || s.blockedBy != nil {
 		return !hasSegments
 	} else if head.Series == "" && !hasSegments {
-		s.lastLogCheck = logCheck{}
-		f.hasAbandoned = false
-		f.pinned = nil
-		f.needed = nil
+		s.lastSegmentSurvey = segmentSurvey{}
+		f.hasAbandonedSegments = false
+		f.pinnedBackups = nil
+		f.neededBackups = nil
 		return true
 	}
 	s.scheduleRereading()
 	var inputs strings.Builder
-	fmt.Fprint(&inputs, head.Series, head.Losses, f.inherited, hasSegments, s.ledger.awaitsReturn(f))
-	for _, b := range f.files {
-		fmt.Fprint(&inputs, b.name, b.head.Index, b.readErr == nil)
+	fmt.Fprint(&inputs, head.Series, head.Losses, f.inheritedBackups, hasSegments, s.ledger.hasUnacknowledgedMissingBackup(f))
+	for _, b := range f.ownBackups {
+		fmt.Fprint(&inputs, b.name, b.head.Index, b.verifyErr == nil)
 	}
 	// A longer wait means that the clock was set back.
-	if wait := s.lastLogCheck.nextAt.Sub(s.now()); inputs.String() == s.lastLogCheck.inputs && wait > 0 && wait <= logCheckInterval {
-		return s.lastLogCheck.err == nil
+	if wait := s.lastSegmentSurvey.nextAt.Sub(s.now()); inputs.String() == s.lastSegmentSurvey.inputsKey && wait > 0 &&
+		wait <= logCheckInterval {
+		return s.lastSegmentSurvey.err == nil
 	}
 	start, err := s.surveyAndPrune(ctx, head)
 	if errors.Is(err, errSeriesChanged) || ctx.Err() != nil {
@@ -144,25 +145,25 @@ func (s *scheduler) pruneLog(ctx context.Context) bool {
 	}
 	pause := logCheckInterval
 	switch {
-	case err != nil && s.lastLogCheck.err != nil && start != unknownStart:
-		// A bucket may never allow deletions, and each attempt lists all segments.
-		pause = min(2*s.lastLogCheck.pause, bucketScanInterval)
+	case err != nil && s.lastSegmentSurvey.err != nil && start != unknownStart:
+		// Back off, because a bucket may never allow deletions, and each attempt lists all segments.
+		pause = min(2*s.lastSegmentSurvey.pause, bucketScanInterval)
 	case err != nil:
 		pause = bucketRetryInterval
-	case f.hasAbandoned: // notice when an operator deletes them
+	case f.hasAbandonedSegments: // keep checking, to notice when an operator deletes them
 		pause = bucketRetryInterval
 		if f.isMetered() {
 			pause = bucketScanInterval
 		}
 	case !f.isMetered() && head.Series != "":
-		pause = min(pause, diskCheckInterval*time.Duration(max(1, s.segments.subfolders)))
+		pause = min(pause, diskCheckInterval*time.Duration(max(1, s.segments.subfolderCount)))
 	}
-	if err != nil && s.lastLogCheck.err == nil {
+	if err != nil && s.lastSegmentSurvey.err == nil {
 		s.log.Error("cannot check or prune the segments of continuous backup", "err", err)
 	}
-	s.lastLogCheck = logCheck{head.Series, inputs.String(), start, err, pause, s.now().Add(pause)}
+	s.lastSegmentSurvey = segmentSurvey{head.Series, inputs.String(), start, err, pause, s.now().Add(pause)}
 	if start == unknownStart {
-		s.lastLogCheck.series = ""
+		s.lastSegmentSurvey.series = ""
 	}
 	return err == nil
 }
@@ -178,20 +179,20 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 		return unknownStart, err
 	}
 	s.findLostSegments() // before pruning voids their receipts
-	// The segments of a new series would look as if they had no full backup.
+	// Don't prune if a new series has begun meanwhile, because its segments would appear to have no full backup.
 	if shipper := s.state.shipper.Load(); shipper != nil {
 		if now, _ := shipper.Head(); now.Series != head.Series {
 			return unknownStart, errSeriesChanged
 		}
 	}
-	bases := f.logBases(ctx)
-	if s.ledger.awaitsReturn(f) {
+	bases := f.baseBackups(ctx)
+	if s.ledger.hasUnacknowledgedMissingBackup(f) {
 		bases = append(bases, backuplog.BaseBackup{IsKept: true}) // its index is unknown, which prevents all pruning
 	}
 	plan := backuplog.PlanPruning(survey, head, bases)
-	f.pinned = plan.Pinned
-	f.needed = plan.Needed
-	last := f.find(s.plan.last)
+	f.pinnedBackups = plan.Pinned
+	f.neededBackups = plan.Needed
+	last := f.find(s.plan.lastBackup)
 	isGap := head.Series != "" && last.isIntact(s.now()) && last.head.Index < plan.Start
 	if isGap && slices.ContainsFunc(survey.Spans, func(st backuplog.Span) bool { return st.To.Index < plan.Start }) {
 		s.log.Warn("taking a full backup, because continuous backup has a gap", "before index", plan.Start+1)
@@ -200,42 +201,42 @@ func (s *scheduler) surveyAndPrune(ctx context.Context, head backuplog.Head) (st
 		checker.ExpectPruning(plan, survey)
 	}
 	err = plan.Apply(ctx, f.store, survey)
-	if f.hasAbandoned != survey.HasAbandoned() {
-		f.hasAbandoned = survey.HasAbandoned()
+	if f.hasAbandonedSegments != survey.HasAbandoned() {
+		f.hasAbandonedSegments = survey.HasAbandoned()
 		f.findLeftovers(ctx, s.recipients != nil)
 	}
 	return plan.Start, err
 }
 
-// logNeedsBackup reports whether the segments that are being shipped have no full backup to start from, and tells the
-// shipper. Only the plan's latest backup counts, because the plan is rolled back together with the data. Another one
-// could belong to an abandoned branch.
-func (s *scheduler) logNeedsBackup(now time.Time) bool {
+// segmentsNeedFullBackup reports whether the segments that are being uploaded have no full backup to start from, and
+// tells the shipper. Only the plan's latest backup counts, because the plan is rolled back together with the data. Any
+// other backup could belong to an abandoned branch.
+func (s *scheduler) segmentsNeedFullBackup(now time.Time) bool {
 	shipper := s.state.shipper.Load()
-	if shipper == nil || s.lastLogCheck.series == "" {
+	if shipper == nil || s.lastSegmentSurvey.series == "" {
 		return false
 	}
-	last := s.folder.find(s.plan.last)
-	isProtected := last.isIntact(now) && last.prefix == s.folder.prefix && last.head.Index >= s.lastLogCheck.start
-	if slices.ContainsFunc(s.recentDamage(), func(d backuplog.DamagedObject) bool { return d.IsSegment }) {
+	last := s.folder.find(s.plan.lastBackup)
+	isProtected := last.isIntact(now) && last.prefix == s.folder.prefix && last.head.Index >= s.lastSegmentSurvey.startIndex
+	if slices.ContainsFunc(s.damageToLatestPoint(), func(d backuplog.DamagedObject) bool { return d.IsSegment }) {
 		isProtected = false
 	}
-	shipper.SetProtected(s.lastLogCheck.series, isProtected)
+	shipper.SetProtected(s.lastSegmentSurvey.series, isProtected)
 	return !isProtected
 }
 
-func (f *Folder) logServer() backuplog.ServerID { return backuplog.ServerOf(f.prefix) }
+func (f *Folder) shipperID() backuplog.ServerID { return backuplog.ServerOf(f.prefix) }
 
-// logBases returns the server's full backups. The index of one that can't be verified is unknown.
-func (f *Folder) logBases(ctx context.Context) (bases []backuplog.BaseBackup) {
-	for _, b := range f.files {
+// baseBackups returns the server's full backups. The index of one that can't be verified is unknown.
+func (f *Folder) baseBackups(ctx context.Context) (bases []backuplog.BaseBackup) {
+	for _, b := range f.ownBackups {
 		if f.hasComparableIndex(b) {
 			bases = append(bases, backuplog.BaseBackup{Name: b.name, Index: b.head.Index})
 		} else if b.prefix == f.prefix {
 			bases = append(bases, backuplog.BaseBackup{Name: b.name})
 		}
 	}
-	for _, name := range f.inherited {
+	for _, name := range f.inheritedBackups {
 		if strings.HasPrefix(name, f.prefix) {
 			index, _ := f.attachmentFolder().IndexOf(ctx, name) // 0 on error
 			bases = append(bases, backuplog.BaseBackup{Name: name, Index: index, IsKept: true})
@@ -244,20 +245,20 @@ func (f *Folder) logBases(ctx context.Context) (bases []backuplog.BaseBackup) {
 	return bases
 }
 
-// abandonedSuffix follows a server's folder in the name of the leftover that stands for its abandoned segments.
+// abandonedSuffix is appended to the name of a server's segment folder, to list its abandoned segments as a leftover.
 const abandonedSuffix = " (abandoned branch)"
 
-// findLogLeftovers adds the folders of segments that no server will prune.
-func (f *Folder) findLogLeftovers(isRemoved func(name string) bool) {
-	for _, owner := range f.logServers {
+// findLeftoverSegments adds the folders of segments that no server will prune.
+func (f *Folder) findLeftoverSegments(isRemoved func(name string) bool) {
+	for _, owner := range f.serversWithSegments {
 		l := Leftover{Name: owner.Folder()}
-		switch _, ofAncestor := f.ancestor(owner.Cluster()); {
-		case owner == f.logServer() && f.isFormer:
+		switch _, ofAncestor := f.findAncestorCluster(owner.Cluster()); {
+		case owner == f.shipperID() && f.isFormerLocation:
 			l.Kind = LeftoverFormerFolder
-		case owner == f.logServer() && f.hasAbandoned:
+		case owner == f.shipperID() && f.hasAbandonedSegments:
 			l.Kind = LeftoverBeforeRestore
 			l.Name += abandonedSuffix
-		case owner == f.logServer():
+		case owner == f.shipperID():
 		case ofAncestor || f.clusterByPrefix[owner.Prefix()] != "":
 			l.Kind = LeftoverBeforeRestore
 		case isRemoved(owner.Prefix()):
@@ -269,17 +270,18 @@ func (f *Folder) findLogLeftovers(isRemoved func(name string) bool) {
 	}
 }
 
-// surveyLog sets f.hasAbandoned, for a command.
-func (f *Folder) surveyLog(ctx context.Context) (*backuplog.FolderSummary, error) {
-	if !slices.Contains(f.logServers, f.logServer()) {
+// findAbandonedSegments finds out whether the server has segments that a rollback abandoned. It is for commands, which
+// have no scheduler.
+func (f *Folder) findAbandonedSegments(ctx context.Context) (*backuplog.FolderSummary, error) {
+	if !slices.Contains(f.serversWithSegments, f.shipperID()) {
 		return new(backuplog.FolderSummary), nil
 	}
-	survey, err := backuplog.SummarizeFolder(ctx, f.store, f.logServer(), backuplog.Head{})
-	f.hasAbandoned = err == nil && survey.HasAbandoned()
+	survey, err := backuplog.SummarizeFolder(ctx, f.store, f.shipperID(), backuplog.Head{})
+	f.hasAbandonedSegments = err == nil && survey.HasAbandoned()
 	return survey, err
 }
 
-// deleteLeftover deletes a leftover backup, or the segments that a leftover from findLogLeftovers stands for.
+// deleteLeftover deletes a leftover backup, or the segments that a leftover from findLeftoverSegments stands for.
 func (f *Folder) deleteLeftover(ctx context.Context, name string) error {
 	owner, isLog := strings.CutPrefix(name, backuplog.FolderName+"/")
 	if !isLog {
@@ -287,7 +289,7 @@ func (f *Folder) deleteLeftover(ctx context.Context, name string) error {
 	} else if !strings.HasSuffix(owner, abandonedSuffix) {
 		return backuplog.DeleteAll(ctx, f.store, backuplog.ServerID(owner))
 	}
-	survey, err := f.surveyLog(ctx)
+	survey, err := f.findAbandonedSegments(ctx)
 	if err != nil {
 		return err
 	}

@@ -45,10 +45,10 @@ func (m *team) isRestorable(name string) bool {
 	case ".age":
 		return false
 	case ".backup", ".manifest":
-		return !strings.HasPrefix(name, m.plan.last)
+		return !strings.HasPrefix(name, m.plan.lastBackup)
 	}
 	index, _ := strconv.ParseUint(path.Base(name)[:12], 10, 64)
-	last := m.folder.find(m.plan.last)
+	last := m.folder.find(m.plan.lastBackup)
 	return last != nil && last.head.Index >= index
 }
 
@@ -99,7 +99,7 @@ func testDamage(t *testing.T, isMetered bool, suffix string, h harm) {
 	began := time.Now()
 	const never = time.Duration(-1)
 	reported := never
-	m.create = func(ctx context.Context, o BackupSpec) error {
+	m.createBackup = func(ctx context.Context, o BackupSpec) error {
 		if m.problem() != "" && reported == never {
 			reported = time.Since(began)
 		}
@@ -231,17 +231,17 @@ func TestDamageIsRememberedUntilItIsRepaired(t *testing.T) {
 		m.pass(time.Minute, time.Second)
 		m.store.objects[m.store.named(".segment")[0]].data[110] ^= 1
 		fail := func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
-		m.create = fail
+		m.createBackup = fail
 		m.pass(time.Hour, 10*time.Second)
 		m.restart()
-		m.create = fail
+		m.createBackup = fail
 		m.pass(3*time.Second, time.Second)
 		status := m.state.Status()
 		if c := status.GetContinuous(); c.GetRestorable() || c.GetLagMs() < time.Hour.Milliseconds() ||
 			!strings.Contains(status.GetError(), "a restore would lose the changes of the last 1h2m") {
 			t.Errorf("the status is %v", status)
 		}
-		m.create = m.backUp
+		m.createBackup = m.backUp
 		m.pass(time.Minute, time.Second)
 		m.acknowledge(t)
 		if status = m.state.Status(); status.GetError() != "" || !strings.Contains(fmt.Sprint(status.GetNotes()), "is corrupt") {
@@ -264,7 +264,7 @@ func TestDailyReadingMakesUpForDowntime(t *testing.T) {
 			m.stop()
 			time.Sleep(day - time.Hour/2)
 			m.start(m.data.Path, true)
-			m.create = func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
+			m.createBackup = func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
 			m.pass(time.Hour, time.Minute)
 			if !strings.Contains(m.problem(), "lack 1 file") {
 				t.Errorf("after %s has decayed, status says %q", victim, m.problem())
@@ -278,7 +278,7 @@ func TestPruningIsNoDamage(t *testing.T) {
 	tier.Slow(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := newTeam(t, true, true)
-		m.ledger.Backups[m.plan.last].ExpiresAt -= 5 * day // as if backup-keep had always been 2
+		m.ledger.Backups[m.plan.lastBackup].ExpiresAt -= 5 * day // as if backup-keep had always been 2
 		for hour := range 5 * 24 {
 			if hour%24 == 5 {
 				m.restart()
@@ -346,7 +346,7 @@ func TestComplaintLeadsToRepair(t *testing.T) {
 		if err := ReportProblem(m.data.Path, m.plan, ProblemReport{Command: "verify", Reason: "file 1", Files: []chat.FileID{1}}); err != nil {
 			t.Fatal(err)
 		}
-		m.create = func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
+		m.createBackup = func(context.Context, BackupSpec) error { return errors.New("the disk is full") }
 		m.pass(time.Second, time.Second)
 		if !strings.Contains(m.problem(), "verify failed") {
 			t.Errorf("status says %q", m.problem())

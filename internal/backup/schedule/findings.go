@@ -15,22 +15,22 @@ import (
 type Findings struct {
 	Location  string
 	CheckedAt time.Time // zero if the server has not checked that location
-	Losses    []Loss    // that no operator has acknowledged
+	Losses    []Loss    // those that no operator has acknowledged
 
-	ledger *ledger
+	ledger *backupLedger
 }
 
 // LoadFindings returns the findings of the server in a data directory, or none if data is empty.
 func LoadFindings(data string) Findings {
 	if data == "" {
-		return Findings{ledger: new(ledger)}
+		return Findings{ledger: new(backupLedger)}
 	}
 	l, _ := loadLedger(data)
-	l.dropAcknowledged(data)
+	l.dropAcknowledgedLosses(data)
 	return Findings{l.Location, l.CheckedAt, l.Losses, l}
 }
 
-// entryOf returns nil unless the server checks the backup.
+// entryOf returns the server's ledger entry for a backup, or nil if the server doesn't check that backup.
 func (f Findings) entryOf(b ListedBackup) *ledgerEntry {
 	if e := f.ledger.Backups[b.Name]; e != nil && e.IsWatched && b.Store.Path("") == f.Location {
 		return e

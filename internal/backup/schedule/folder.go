@@ -26,30 +26,30 @@ import (
 // Folder is one server's view of the directory or bucket that holds its scheduled backups. Other servers and
 // clusters may share the folder, so each backup is named after its cluster, server and time.
 type Folder struct {
-	store    objstore.Store
-	data     DataDir
-	isFormer bool // the server no longer writes backups here
-	home     *serverdir.Home
-	prefix   string // name prefix of this server's backups
+	store            objstore.Store
+	data             DataDir
+	isFormerLocation bool // the server no longer writes backups here
+	home             *serverdir.Home
+	prefix           string // name prefix of this server's backups
 	// clusterByPrefix maps backup name prefixes to cluster IDs. It has this server's prefix, and those that its data
 	// directory had before a recover.
 	clusterByPrefix map[string]string
 
-	files []*backupFile // backups with a prefix in clusterByPrefix, newest first
-	// inherited lists other backups of the clusters that this one was restored from, and backups from before a
+	ownBackups []*backupFile // backups with a prefix in clusterByPrefix, newest first
+	// inheritedBackups lists other backups of the clusters that this one was restored from, and backups from before a
 	// rollback.
-	inherited []string
-	names     []string                  // all backups in the folder
-	manifests map[string]objstore.Entry // by backup name
+	inheritedBackups []string
+	allBackupNames   []string                  // all backups in the folder
+	manifests        map[string]objstore.Entry // by backup name
 
 	Leftovers     []Leftover      // backups that no schedule will prune
 	isUnencrypted map[string]bool // cached by findLeftovers, by backup name
 
-	logServers       []backuplog.ServerID // the servers that have segments of continuous backup here
-	reusedLogServers int                  // how many listings in a row have not refreshed logServers
-	hasAbandoned     bool                 // some of this server's segments were abandoned by a rollback
-	pinned           []string             // the backups that those segments start from
-	needed           []string             // see backuplog.PrunePlan.Needed
+	serversWithSegments   []backuplog.ServerID // the servers that have segments of continuous backup here
+	skippedServerListings int                  // consecutive listings that have not refreshed serversWithSegments
+	hasAbandonedSegments  bool                 // some of this server's segments were abandoned by a rollback
+	pinnedBackups         []string             // the backups that those segments start from
+	neededBackups         []string             // see backuplog.PrunePlan.Needed
 }
 
 // backupFile is a file whose name identifies it as one of this server's backups.
@@ -58,12 +58,12 @@ type backupFile struct {
 	nameTime     time.Time // the time in the file's name
 	info         objstore.Entry
 
-	// readAt is when the file was last verified. It is zero if the file has not been verified since it last changed.
-	readAt    time.Time
-	head      backup.Head
-	readErr   error // why verification failed
-	isSuspect bool  // it must be verified again
-	isForeign bool  // may belong to another server, so it is never pruned
+	// verifiedAt is when the file was last verified. It is zero if the file has not been verified since it last changed.
+	verifiedAt             time.Time
+	head                   backup.Head
+	verifyErr              error // why verification failed
+	needsReverification    bool  // it must be verified again
+	mayBelongToOtherServer bool  // may belong to another server, so it is never pruned
 
 	recipients   string                     // fingerprint of the recipients; empty if unencrypted
 	missingFiles backupfiles.MissingSummary // attachments that the shared folder is missing
@@ -94,7 +94,7 @@ func newFolder(dir string, data DataDir, home *serverdir.Home) *Folder {
 	return f
 }
 
-func (f *Folder) nameAt(at time.Time) string {
+func (f *Folder) backupNameAt(at time.Time) string {
 	return f.prefix + at.UTC().Format(backupTimeLayout) + ".backup"
 }
 
@@ -115,7 +115,7 @@ func (f *Folder) attachmentFolder() backupfiles.Folder {
 
 // find returns the backup with the given name, or nil.
 func (f *Folder) find(name string) *backupFile {
-	for _, b := range f.files {
+	for _, b := range f.ownBackups {
 		if b.name == name {
 			return b
 		}
@@ -128,7 +128,7 @@ func (f *Folder) list(ctx context.Context) error {
 	entries, err := f.store.List(ctx, "")
 	var owners []backuplog.ServerID
 	if slices.ContainsFunc(entries, func(e objstore.Entry) bool { return e.Name == backuplog.FolderName }) && err == nil {
-		owners, err = f.listLogServers(ctx)
+		owners, err = f.listServersWithSegments(ctx)
 	}
 	if objstore.IsServiceError(err) { // keep the old listing: an unreachable bucket has lost nothing
 		return err
@@ -140,36 +140,36 @@ func (f *Folder) list(ctx context.Context) error {
 			manifests[name] = e
 		}
 	}
-	for _, b := range f.files {
+	for _, b := range f.ownBackups {
 		if manifests[b.name] == f.manifests[b.name] { // a changed manifest requires verifying again
 			known[b.name] = b
 		}
 	}
-	f.files = nil
-	f.inherited = nil
-	f.names = nil
+	f.ownBackups = nil
+	f.inheritedBackups = nil
+	f.allBackupNames = nil
 	f.manifests = manifests
-	f.logServers = owners
+	f.serversWithSegments = owners
 	for _, e := range entries {
 		if strings.HasSuffix(e.Name, ".backup") {
-			f.names = append(f.names, e.Name)
+			f.allBackupNames = append(f.allBackupNames, e.Name)
 		}
 		f.classifyEntry(e, known[e.Name])
 	}
-	slices.SortFunc(f.files, f.newestFirst)
+	slices.SortFunc(f.ownBackups, f.newestFirst)
 	return err
 }
 
-// listLogServers returns the servers that have segments here. Where requests cost money, most listings skip that once
-// this server's are known, unless a leftover may have been deleted.
-func (f *Folder) listLogServers(ctx context.Context) ([]backuplog.ServerID, error) {
+// listServersWithSegments returns the servers that have segments in this location. To save paid requests, it usually
+// reuses the previous result once that includes this server, unless a leftover may have been deleted.
+func (f *Folder) listServersWithSegments(ctx context.Context) ([]backuplog.ServerID, error) {
 	const maxReuses = 5
-	isSettled := slices.Contains(f.logServers, f.logServer()) && len(f.Leftovers) == 0
-	if f.isMetered() && isSettled && f.reusedLogServers < maxReuses {
-		f.reusedLogServers++
-		return f.logServers, nil
+	isSettled := slices.Contains(f.serversWithSegments, f.shipperID()) && len(f.Leftovers) == 0
+	if f.isMetered() && isSettled && f.skippedServerListings < maxReuses {
+		f.skippedServerListings++
+		return f.serversWithSegments, nil
 	}
-	f.reusedLogServers = 0
+	f.skippedServerListings = 0
 	return backuplog.Servers(ctx, f.store)
 }
 
@@ -185,8 +185,8 @@ func (f *Folder) classifyEntry(e objstore.Entry, known *backupFile) {
 	date := parts[3]
 	isOwn := f.clusterByPrefix[prefix] != "" && !strings.HasSuffix(e.Name, PreRollbackSuffix)
 	if !isOwn {
-		if _, ofAncestor := f.ancestor(cluster); ofAncestor || prefix == f.prefix {
-			f.inherited = append(f.inherited, e.Name)
+		if _, ofAncestor := f.findAncestorCluster(cluster); ofAncestor || prefix == f.prefix {
+			f.inheritedBackups = append(f.inheritedBackups, e.Name)
 		}
 		return
 	}
@@ -197,11 +197,11 @@ func (f *Folder) classifyEntry(e objstore.Entry, known *backupFile) {
 	if known == nil || known.info != e {
 		known = &backupFile{name: e.Name, prefix: prefix, nameTime: at, info: e}
 	}
-	f.files = append(f.files, known)
+	f.ownBackups = append(f.ownBackups, known)
 }
 
-// ancestor finds a cluster that this one was restored or recovered from, by a prefix of its ID.
-func (f *Folder) ancestor(id string) (serverdir.Ancestor, bool) {
+// findAncestorCluster finds a cluster that this one was restored or recovered from, by a prefix of its ID.
+func (f *Folder) findAncestorCluster(id string) (serverdir.Ancestor, bool) {
 	for _, a := range f.home.Ancestors {
 		if strings.HasPrefix(a.Cluster, id) {
 			return a, true
@@ -213,26 +213,26 @@ func (f *Folder) ancestor(id string) (serverdir.Ancestor, bool) {
 // verify checks that a backup file is intact and is the backup that its name claims, and records the result. It doesn't
 // repeat the test restore that ran when the backup was created.
 func (f *Folder) verify(ctx context.Context, b *backupFile, now time.Time) {
-	b.readAt = now
-	b.isSuspect = false
-	b.isForeign = false
+	b.verifiedAt = now
+	b.needsReverification = false
+	b.mayBelongToOtherServer = false
 	b.recipients = ""
-	b.head, b.readErr = readHead(ctx, f.store, b.info)
-	if b.readErr != nil && !b.info.Folder && !b.info.IsArchived && !objstore.IsServiceError(b.readErr) {
+	b.head, b.verifyErr = readBackupHead(ctx, f.store, b.info)
+	if b.verifyErr != nil && !b.info.Folder && !b.info.IsArchived && !objstore.IsServiceError(b.verifyErr) {
 		f.verifyEncrypted(ctx, b)
 	}
-	if b.readErr != nil {
-		if objstore.IsServiceError(b.readErr) && !errors.Is(b.readErr, objstore.ErrArchived) {
-			b.readAt = time.Time{}
+	if b.verifyErr != nil {
+		if objstore.IsServiceError(b.verifyErr) && !errors.Is(b.verifyErr, objstore.ErrArchived) {
+			b.verifiedAt = time.Time{}
 		}
 		return
 	}
 	switch h := &b.head; {
 	case h.Cluster != f.clusterByPrefix[b.prefix] || !strings.HasSuffix(b.prefix, "-"+h.Node+"-"):
-		b.isForeign = true
-		b.readErr = fmt.Errorf("it contains a backup of server %q of cluster %.8q", h.Node, h.Cluster)
+		b.mayBelongToOtherServer = true
+		b.verifyErr = fmt.Errorf("it contains a backup of server %q of cluster %.8q", h.Node, h.Cluster)
 	case h.Taken.Before(b.nameTime):
-		b.readErr = fmt.Errorf("it contains an older backup, from %s", h.Taken.Format(time.RFC3339))
+		b.verifyErr = fmt.Errorf("it contains an older backup, from %s", h.Taken.Format(time.RFC3339))
 	}
 }
 
@@ -241,14 +241,14 @@ func (f *Folder) verifyEncrypted(ctx context.Context, b *backupFile) {
 	m, err := f.attachmentFolder().CheckEncrypted(ctx, b.name)
 	switch {
 	case errors.Is(err, backupfiles.ErrCorrupt) || objstore.IsServiceError(err):
-		b.readErr = err
+		b.verifyErr = err
 	case err != nil: // it may still be restorable with the key
-		b.readErr = err
-		b.isForeign = true
+		b.verifyErr = err
+		b.mayBelongToOtherServer = true
 	case m != nil:
 		b.head = backup.Head{Cluster: m.Cluster, Node: m.Node, Taken: m.Taken, Index: m.Index}
 		b.recipients = m.Recipients
-		b.readErr = nil
+		b.verifyErr = nil
 	}
 }
 
@@ -276,7 +276,7 @@ func (f *Folder) listAndVerify(ctx context.Context, files bool) error {
 	if err := f.list(ctx); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for _, b := range f.files {
+	for _, b := range f.ownBackups {
 		f.verify(ctx, b, time.Now())
 	}
 	if !files {
@@ -288,7 +288,7 @@ func (f *Folder) listAndVerify(ctx context.Context, files bool) error {
 	if f.isMetered() {
 		shared.Recheck = sampleForRecheck
 	}
-	return f.checkFiles(ctx, shared, f.files, time.Now())
+	return f.checkFiles(ctx, shared, f.ownBackups, time.Now())
 }
 
 // problem returns the reason why a backup is not good, or "" if no problem is known. It defines "good" for the status
@@ -308,26 +308,28 @@ func (b *backupFile) fileProblem(now time.Time) string {
 	switch {
 	case b == nil:
 		return noLongerExists
-	case b.readErr != nil:
-		return b.readErr.Error()
+	case b.verifyErr != nil:
+		return b.verifyErr.Error()
 	case b.nameTime.After(now):
 		return "it is dated in the future: check the clock"
 	}
 	return ""
 }
 
-func (b *backupFile) isGood(now time.Time) bool { return b.problem(now) == "" && !b.readAt.IsZero() }
+func (b *backupFile) isGood(now time.Time) bool {
+	return b.problem(now) == "" && !b.verifiedAt.IsZero()
+}
 
 // isIntact reports whether a backup is good, ignoring its attachments. The schedule is based on intact backups. All
 // backups share their attachments, so a folder without space for them would otherwise keep receiving new backups and
 // never be pruned.
 func (b *backupFile) isIntact(now time.Time) bool {
-	return b.fileProblem(now) == "" && !b.readAt.IsZero()
+	return b.fileProblem(now) == "" && !b.verifiedAt.IsZero()
 }
 
 // newestGood returns this server's newest good backup of the current cluster, or nil.
 func (f *Folder) newestGood(now time.Time) *backupFile {
-	for _, b := range f.files {
+	for _, b := range f.ownBackups {
 		if b.prefix == f.prefix && b.isGood(now) {
 			return b
 		}
@@ -341,15 +343,15 @@ func (f *Folder) newestGood(now time.Time) *backupFile {
 // because they need its backups and may contain later data.
 func (f *Folder) protectedPrefixes() map[string]bool {
 	spared := map[string]bool{}
-	for _, b := range f.files {
-		fork, _ := f.ancestor(f.clusterByPrefix[b.prefix])
+	for _, b := range f.ownBackups {
+		fork, _ := f.findAncestorCluster(f.clusterByPrefix[b.prefix])
 		if b.prefix != f.prefix &&
-			(b.readAt.IsZero() || b.head.Index > fork.Index || b.nameTime.After(time.UnixMilli(int64(f.home.Epoch)))) {
+			(b.verifiedAt.IsZero() || b.head.Index > fork.Index || b.nameTime.After(time.UnixMilli(int64(f.home.Epoch)))) {
 			spared[b.prefix] = true
 		}
 	}
-	for _, owner := range f.logServers {
-		spared[owner.Prefix()] = owner != f.logServer()
+	for _, owner := range f.serversWithSegments {
+		spared[owner.Prefix()] = owner != f.shipperID()
 	}
 	return spared
 }
@@ -377,9 +379,9 @@ func (f *Folder) delete(ctx context.Context, name string) error {
 	return f.removeManifest(ctx, name)
 }
 
-// removeManifest drops a deleted backup from f.names and deletes its manifest.
+// removeManifest drops a deleted backup from f.allBackupNames and deletes its manifest.
 func (f *Folder) removeManifest(ctx context.Context, name string) error {
-	f.names = slices.DeleteFunc(f.names, func(n string) bool { return n == name })
+	f.allBackupNames = slices.DeleteFunc(f.allBackupNames, func(n string) bool { return n == name })
 	if _, has := f.manifests[name]; !has {
 		return nil
 	}
@@ -390,13 +392,13 @@ func (f *Folder) removeManifest(ctx context.Context, name string) error {
 // removeOrphanedManifests deletes this server's manifests that have no backup. It does nothing if one of them might
 // belong to a renamed backup.
 func (f *Folder) removeOrphanedManifests(ctx context.Context) {
-	if slices.ContainsFunc(f.names, func(name string) bool {
+	if slices.ContainsFunc(f.allBackupNames, func(name string) bool {
 		return !backupName.MatchString(name) && f.manifests[name].Size == 0
 	}) {
 		return
 	}
 	for name := range f.manifests {
-		if strings.HasPrefix(name, f.prefix) && !slices.Contains(f.names, name) {
+		if strings.HasPrefix(name, f.prefix) && !slices.Contains(f.allBackupNames, name) {
 			_ = f.removeManifest(ctx, name) // a leftover manifest is harmless
 		}
 	}
@@ -423,7 +425,7 @@ func (f *Folder) deleteUnusedFiles(ctx context.Context, owner string) error {
 // statusNotes describes the backups that an operator might wrongly assume to be good or to have been deleted.
 func (f *Folder) statusNotes(now time.Time) (notes []string) {
 	var bad []string
-	for _, b := range f.files {
+	for _, b := range f.ownBackups {
 		if why := b.problem(now); why != "" {
 			bad = append(bad, fmt.Sprintf("%s cannot be used: %s", f.Path(b.name), why))
 		}

@@ -55,7 +55,7 @@ func formerFolders(
 	ctx context.Context, data DataDir, home *serverdir.Home, plan Plan,
 ) (folders []*Folder, unlisted []string) {
 	// Until the new folder has a backup, the old backups are the only ones and don't count as leftovers.
-	if plan.Dir != "" && plan.last == "" {
+	if plan.Dir != "" && plan.lastBackup == "" {
 		return nil, nil
 	}
 	for i, dir := range append([]string{data.DefaultFolder}, FormerLocations(data.Path)...) {
@@ -72,14 +72,14 @@ func formerFolders(
 			continue
 		}
 		inUse := func(b *backupFile) bool {
-			return (b.name == plan.last || (b.prefix == f.prefix && b.name > plan.last)) &&
+			return (b.name == plan.lastBackup || (b.prefix == f.prefix && b.name > plan.lastBackup)) &&
 				!f.differsFrom(ctx, newFolder(plan.Dir, data, home), b.name)
 		}
-		// This is the current backup folder under another path.
-		if plan.Dir != "" && slices.ContainsFunc(f.files, inUse) {
+		// Skip the current backup folder under another path.
+		if plan.Dir != "" && slices.ContainsFunc(f.ownBackups, inUse) {
 			continue
 		}
-		f.isFormer = true
+		f.isFormerLocation = true
 		f.findLeftovers(ctx, plan.recipient != "")
 		folders = append(folders, f)
 	}
@@ -119,12 +119,12 @@ func (s *Service) watchFormerFolders(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// formerScan is the last scan of the former folders.
-type formerScan struct {
-	plan      Plan
-	changedAt time.Time // of FormerFoldersFile
-	nextAt    time.Time
-	tried     map[string]expiryAttempt
+// formerFolderScan is the last scan of the former folders.
+type formerFolderScan struct {
+	plan           Plan
+	changedAt      time.Time // of FormerFoldersFile
+	nextAt         time.Time
+	expiryAttempts map[string]expiryAttempt
 }
 
 // scanFormerFoldersIfDue lists buckets once per bucketScanInterval, unless the plan or FormerFoldersFile has changed.
@@ -137,18 +137,18 @@ func (s *Service) scanFormerFoldersIfDue(ctx context.Context, home *serverdir.Ho
 	}
 	folders, notes := formerFolders(ctx, data, home, plan)
 	for _, f := range folders {
-		notes = append(notes, s.expireFormerFolder(ctx, f, plan, now, last.tried, log)...)
+		notes = append(notes, s.expireFormerFolder(ctx, f, plan, now, last.expiryAttempts, log)...)
 		notes = append(notes, f.leftoverNotes()...)
 	}
 	if !changedAt.Equal(formerFoldersChangedAt(data.Path)) {
 		return // the notes may name backups that a command has just deleted
 	}
-	notes = append(notes, withheldNotes(data, plan)...)
+	notes = append(notes, withheldLocationNotes(data, plan)...)
 	for i := range notes {
 		notes[i] = textformat.OneLine(notes[i])
 	}
-	s.leftovers.Store(&notes)
-	*last = formerScan{plan: plan, changedAt: changedAt, tried: last.tried}
+	s.leftoverNotes.Store(&notes)
+	*last = formerFolderScan{plan: plan, changedAt: changedAt, expiryAttempts: last.expiryAttempts}
 	if slices.ContainsFunc(FormerLocations(data.Path), bucket.IsURL) {
 		last.nextAt = now.Add(bucketScanInterval)
 	}
@@ -163,14 +163,14 @@ func formerFoldersChangedAt(data string) time.Time {
 	return info.ModTime()
 }
 
-// requestFormerScan tells a running server that the contents of a former folder have changed.
-func requestFormerScan(data string) {
+// requestFormerFolderScan tells a running server that the contents of a former folder have changed.
+func requestFormerFolderScan(data string) {
 	_ = os.Chtimes(filepath.Join(data, FormerFoldersFile), time.Time{}, time.Now()) // otherwise the next regular scan notices
 }
 
 // LeftoverBackups returns the status notes about backups in former folders. It implements ServerConfig.LeftoverBackups.
 func (s *Service) LeftoverBackups() []string {
-	if notes := s.leftovers.Load(); notes != nil {
+	if notes := s.leftoverNotes.Load(); notes != nil {
 		return *notes
 	}
 	return nil

@@ -70,7 +70,7 @@ func TestFormerFolderExpires(t *testing.T) {
 	n.pass(time.Second, day)
 	n.request(time.Second)
 	if notes := n.lookAtFormerFolders(false); !strings.Contains(notes, "has 3 good regular backups (it has 2)") ||
-		!strings.Contains(notes, "parleyd backup verify "+n.plan.last) {
+		!strings.Contains(notes, "parleyd backup verify "+n.plan.lastBackup) {
 		t.Errorf("the notes are:\n%s", notes)
 	}
 	n.pass(day, day, day)
@@ -113,7 +113,7 @@ func TestExpiryIsAnnouncedBeforehand(t *testing.T) {
 	}
 	n.pass(day, day, day) // the period of the old backup
 	wantAnnouncement(day)
-	n.must(forgetAnnouncements(n.data.Path))
+	n.must(forgetExpiryAnnouncements(n.data.Path))
 	n.pass(day)
 	wantAnnouncement(day)
 	n.start(n.data.Path, nil)
@@ -132,7 +132,7 @@ func TestServersDiskDoesNotReplaceABucket(t *testing.T) {
 	data := DataDir{Path: t.TempDir()}
 	dir := t.TempDir()
 	other := t.TempDir()
-	if data.replaces(dir, url) || !data.replaces(url, dir) || !data.replaces(dir, other) {
+	if data.isAtLeastAsSafe(dir, url) || !data.isAtLeastAsSafe(url, dir) || !data.isAtLeastAsSafe(dir, other) {
 		t.Error("a location replaces a safer one, or doesn't replace one that is no safer")
 	}
 	if data.countsAsOffSite(dir) || !data.countsAsOffSite(url) {
@@ -149,13 +149,13 @@ func TestReturnToAnEarlierLocation(t *testing.T) {
 		first := n.dir
 		n.dir = t.TempDir()
 		n.start(n.data.Path, remembered.Settings{"backups": n.dir})
-		n.create = func(_ context.Context, o BackupSpec) error {
+		n.createBackup = func(_ context.Context, o BackupSpec) error {
 			n.write(o.Path, n.home, n.clock, 20)
 			return nil
 		}
 		n.pass(later)
 		second := n.latest()
-		create := n.create
+		create := n.createBackup
 		n.must(saveFormerFolder(n.data, n.dir))
 		for _, flags := range []remembered.Settings{{"backups": first}, nil} {
 			n.start(n.data.Path, flags)
@@ -163,7 +163,7 @@ func TestReturnToAnEarlierLocation(t *testing.T) {
 			n.lookAtFormerFolders(false)
 			n.has(second)
 		}
-		n.create = create
+		n.createBackup = create
 		for range 4 {
 			n.pass(day)
 			n.lookAtFormerFolders(false)

@@ -19,13 +19,14 @@ import (
 // clock, which advances only with a new backup, and by no more than one interval or the time for which the process has
 // run since the previous backup. Neither an outage nor a jump of the machine's clock can therefore use up a period.
 
-// ledger is the contents of ledgerFile.
-type ledger struct {
+// backupLedger is the server's record of the backups that it has taken, as stored in ledgerFile.
+type backupLedger struct {
 	Backups map[string]*ledgerEntry `json:"backups"` // by name
 	Clock   time.Duration           `json:"clock_ns"`
 	ClockAt time.Time               `json:"clock_at,omitzero"` // the time in the name of the backup that last set Clock
 
-	// The backups up to UpgradedAfter predate the ledger, and have the period that applied when it was created.
+	// Backups taken up to UpgradedAfter predate the ledger. They have the retention period that applied when the ledger
+	// was created.
 	UpgradedAfter time.Time     `json:"upgraded_after,omitzero"`
 	UpgradePeriod time.Duration `json:"upgrade_period_ns,omitzero"`
 	// UnencryptedBucket is the bucket that was meant to receive unencrypted backups when the ledger was created. It is
@@ -34,7 +35,7 @@ type ledger struct {
 
 	Location  string    `json:"location"` // Plan.Dir, to which the following fields refer
 	CheckedAt time.Time `json:"checked_at,omitzero"`
-	// These have the log indexes of the objects of continuous backup whose damage was reported, in ascending order.
+	// These list the log indexes of the damaged segments and attachments that have been reported, in ascending order.
 	DamagedSegments    []uint64 `json:"damaged_segments,omitempty"`
 	DamagedAttachments []uint64 `json:"damaged_attachments,omitempty"`
 	// OfRemovedServers names the backups of removed servers that this server watches.
@@ -50,7 +51,7 @@ type ledgerEntry struct {
 	Period    time.Duration `json:"period_ns"`
 	ExpiresAt time.Duration `json:"expires_at_ns"` // on the ledger's clock
 
-	IsWatched bool   `json:"watched,omitzero"` // it is expected to be in the current location
+	IsWatched bool   `json:"watched,omitzero"` // the backup should be in the current location
 	Damage    string `json:"damage,omitzero"`  // what was reported about the file
 	// MissingFiles is how many of its attachments were missing at the last check. It is nil before the first one.
 	MissingFiles *int64 `json:"missing_files,omitzero"`
@@ -59,10 +60,10 @@ type ledgerEntry struct {
 const ledgerFile = "backup-ledger.json"
 
 // loadLedger returns an empty ledger if there is none or it is corrupt.
-func loadLedger(data string) (l *ledger, exists bool) {
-	l = new(ledger)
+func loadLedger(data string) (l *backupLedger, exists bool) {
+	l = new(backupLedger)
 	if loadJSON(data, ledgerFile, l) != nil || l.Backups == nil {
-		return &ledger{Backups: map[string]*ledgerEntry{}}, false
+		return &backupLedger{Backups: map[string]*ledgerEntry{}}, false
 	}
 	for name, e := range l.Backups {
 		if e == nil {
@@ -74,12 +75,12 @@ func loadLedger(data string) (l *ledger, exists bool) {
 
 // openLedger loads or creates the ledger for a plan that has not been saved yet. A saved plan without a ledger is
 // therefore from an earlier version.
-func openLedger(data DataDir, plan Plan) *ledger {
+func openLedger(data DataDir, plan Plan) *backupLedger {
 	l, exists := loadLedger(data.Path)
 	if before, err := LoadPlan(data, nil); !exists && err == nil && before.Dir != "" {
 		l.UpgradedAfter = before.LastTaken()
 		l.UpgradePeriod = before.retention()
-		if before.needsKey() {
+		if before.needsEncryptionChoice() {
 			l.UnencryptedBucket = before.Dir
 		}
 		l.isEdited = true
@@ -103,7 +104,7 @@ func openLedger(data DataDir, plan Plan) *ledger {
 	return l
 }
 
-func (l *ledger) save(data string) error {
+func (l *backupLedger) save(data string) error {
 	if !l.isEdited {
 		return nil
 	}
@@ -112,9 +113,10 @@ func (l *ledger) save(data string) error {
 	return err
 }
 
-// addNew records a backup that was just taken. running is how long the process has run since it took the previous one.
-func (l *ledger) addNew(b *backupFile, plan Plan, running time.Duration) {
-	l.advance(b.nameTime, max(time.Duration(plan.Every), running))
+// addNewBackup records a backup that was just taken. running is how long the process has run since it took the previous
+// one.
+func (l *backupLedger) addNewBackup(b *backupFile, plan Plan, running time.Duration) {
+	l.advanceClock(b.nameTime, max(time.Duration(plan.Every), running))
 	l.add(b.name, plan.retention())
 	l.Backups[b.name].IsWatched = true
 	if b.recipients != "" {
@@ -122,15 +124,15 @@ func (l *ledger) addNew(b *backupFile, plan Plan, running time.Duration) {
 	}
 }
 
-// adopt records the backups that the ledger doesn't know, as after an upgrade, a crash or a rollback. files is sorted
-// newest first.
-func (l *ledger) adopt(files []*backupFile, plan Plan) {
+// addUnknownBackups records the backups that the ledger doesn't know, as after an upgrade, a crash or a rollback. files
+// is sorted newest first.
+func (l *backupLedger) addUnknownBackups(files []*backupFile, plan Plan) {
 	for _, b := range slices.Backward(files) {
-		if l.Backups[b.name] != nil || b.isForeign {
+		if l.Backups[b.name] != nil || b.mayBelongToOtherServer {
 			continue
 		}
 		if b.nameTime.After(l.ClockAt) {
-			l.advance(b.nameTime, time.Duration(plan.Every))
+			l.advanceClock(b.nameTime, time.Duration(plan.Every))
 		}
 		period := plan.retention()
 		if !b.nameTime.After(l.UpgradedAfter) {
@@ -140,18 +142,19 @@ func (l *ledger) adopt(files []*backupFile, plan Plan) {
 	}
 }
 
-func (l *ledger) advance(to time.Time, limit time.Duration) {
+func (l *backupLedger) advanceClock(to time.Time, limit time.Duration) {
 	l.Clock += min(max(to.Sub(l.ClockAt), 0), limit)
 	l.ClockAt = to
 }
 
-func (l *ledger) add(name string, period time.Duration) {
+func (l *backupLedger) add(name string, period time.Duration) {
 	l.Backups[name] = &ledgerEntry{Period: period, ExpiresAt: l.Clock + period}
 	l.isEdited = true
 }
 
-// remaining returns how much of a backup's period was left at ClockAt. The result is positive until it has passed.
-func (l *ledger) remaining(name string) time.Duration {
+// remainingPeriod returns how much of a backup's retention period was left at ClockAt. The result is positive until the
+// period has passed.
+func (l *backupLedger) remainingPeriod(name string) time.Duration {
 	if e := l.Backups[name]; e != nil {
 		return e.ExpiresAt - l.Clock
 	} else if taken := TimeInName(name); !taken.After(l.UpgradedAfter) { // it is in a location from before the upgrade
@@ -161,7 +164,7 @@ func (l *ledger) remaining(name string) time.Duration {
 }
 
 // longestPeriod returns the longest period of the backups that have not expired.
-func (l *ledger) longestPeriod() (longest time.Duration) {
+func (l *backupLedger) longestPeriod() (longest time.Duration) {
 	for _, e := range l.Backups {
 		if e.ExpiresAt > l.Clock {
 			longest = max(longest, e.Period)

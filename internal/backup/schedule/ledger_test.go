@@ -125,19 +125,19 @@ func TestUnencryptedBucketNeedsAChoice(t *testing.T) {
 	}
 	n.must(remembered.Update(n.data.Path, remembered.Settings{"backups": location}))
 	n.must(os.Remove(filepath.Join(n.data.Path, ledgerFile)))
-	create := n.create
+	create := n.createBackup
 	n.start(n.data.Path, nil)
-	n.create = create
+	n.createBackup = create
 	n.pass(day)
 	n.shows(0, "unencrypted=yes", "")
 	if n.ledger.UnencryptedBucket != location {
 		t.Errorf("the server may use %q without a key, want %s", n.ledger.UnencryptedBucket, location)
 	}
-	latest := n.plan.last
+	latest := n.plan.lastBackup
 	n.startIn(n.data.Path)
 	n.pass(time.Hour)
 	n.shows(time.Hour, "", "not encrypted")
-	if n.plan.last != latest || n.plan.isLastAdopted {
+	if n.plan.lastBackup != latest || n.plan.isLastBackupAdopted {
 		t.Error("the opt-out counts as a change of location")
 	}
 }

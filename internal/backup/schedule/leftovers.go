@@ -23,7 +23,7 @@ type Leftover struct {
 
 // LeftoverKind is a reason why no schedule prunes a backup.
 type LeftoverKind struct {
-	Flag        string // of parleyd backup delete
+	Flag        string // the flag of parleyd backup delete that selects this kind
 	Description string
 }
 
@@ -35,7 +35,8 @@ var (
 	LeftoverRenamed       = &LeftoverKind{"renamed", "backups that were renamed or made by hand"}
 	LeftoverUnchecked     = &LeftoverKind{"unchecked", "encrypted backups without a valid manifest"}
 	LeftoverUnencrypted   = &LeftoverKind{"unencrypted", "backups from before backup-recipient was set"}
-	// LeftoverBeyondKeep is no reason for a status note, because the server prunes these when their period has passed.
+	// LeftoverBeyondKeep causes no status note, because the server prunes these backups when their retention period has
+	// passed.
 	LeftoverBeyondKeep = &LeftoverKind{"beyond-keep", "backups beyond the newest backup-keep whose period has not passed"}
 
 	LeftoverKinds = []*LeftoverKind{LeftoverRemovedServer, LeftoverFormerFolder, LeftoverBeforeRestore,
@@ -72,10 +73,10 @@ func (f *Folder) findLeftovers(ctx context.Context, encrypts bool) {
 		}
 		return f.isUnencrypted[name]
 	}
-	for _, name := range f.names {
+	for _, name := range f.allBackupNames {
 		var kind *LeftoverKind
 		switch b := f.find(name); {
-		case slices.Contains(f.inherited, name) || (b != nil && spared[b.prefix]):
+		case slices.Contains(f.inheritedBackups, name) || (b != nil && spared[b.prefix]):
 			kind = LeftoverBeforeRestore
 		case removed(name):
 			kind = LeftoverRemovedServer
@@ -83,19 +84,19 @@ func (f *Folder) findLeftovers(ctx context.Context, encrypts bool) {
 			kind = LeftoverRenamed
 		case b == nil:
 			// This is another server's backup, which that server prunes.
-		case f.isFormer:
+		case f.isFormerLocation:
 			kind = LeftoverFormerFolder
-		case errors.Is(b.readErr, backupfiles.ErrNoManifest):
+		case errors.Is(b.verifyErr, backupfiles.ErrNoManifest):
 			kind = LeftoverUnchecked
-		case encrypts && !b.isForeign && isPlain(name):
+		case encrypts && !b.mayBelongToOtherServer && isPlain(name):
 			kind = LeftoverUnencrypted
 		}
 		if kind != nil {
 			f.Leftovers = append(f.Leftovers, Leftover{kind, name, encrypts && isPlain(name)})
 		}
 	}
-	f.findLogLeftovers(removed)
-	if f.isFormer && len(f.names) == 0 && f.attachmentFolder().HasFiles(ctx) {
+	f.findLeftoverSegments(removed)
+	if f.isFormerLocation && len(f.allBackupNames) == 0 && f.attachmentFolder().HasFiles(ctx) {
 		f.Leftovers = append(f.Leftovers, Leftover{Kind: LeftoverFormerFolder, Name: backupfiles.FolderName})
 	}
 }

@@ -24,9 +24,9 @@ const someKey = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 // encrypt starts the server again with a recipient. Its backups name files, of which nobody has a copy.
 func (n *nights) encrypt(index uint64, files ...chat.File) {
 	n.start(n.data.Path, remembered.Settings{RecipientKey: someKey})
-	n.create = func(ctx context.Context, _ BackupSpec) error {
+	n.createBackup = func(ctx context.Context, _ BackupSpec) error {
 		n.tries++
-		name := n.folder.nameAt(n.clock)
+		name := n.folder.backupNameAt(n.clock)
 		shared := n.folder.attachmentFolder()
 		shared.Recipients = n.recipients
 		shared.Manifest = backupfiles.Manifest{Cluster: hex.EncodeToString(n.home.Cluster[:]), Node: "n1", Taken: n.clock,
@@ -65,21 +65,21 @@ func TestEncryptedBackupsArePrunedWithoutTheKey(t *testing.T) {
 		n.shows(0, "", "unencrypted backups remain until they are pruned: "+plain)
 		n.encrypt(10)
 		n.pass(day)
-		r, err := p.Get(t.Context(), n.plan.last)
+		r, err := p.Get(t.Context(), n.plan.lastBackup)
 		n.must(err)
-		n.must(p.Put(t.Context(), n.plan.last, 200, io.LimitReader(r, 200)))
+		n.must(p.Put(t.Context(), n.plan.lastBackup, 200, io.LimitReader(r, 200)))
 		n.must(r.Close())
 		n.pass(time.Hour)
 		n.shows(0, "it is corrupt", "it is corrupt")
 		n.acknowledge(t)
-		n.must(p.Remove(t.Context(), n.plan.last))
+		n.must(p.Remove(t.Context(), n.plan.lastBackup))
 		n.pass(time.Hour)
 		n.shows(0, "it no longer exists", "")
-		n.must(p.Remove(t.Context(), n.plan.last+backupfiles.ManifestSuffix))
+		n.must(p.Remove(t.Context(), n.plan.lastBackup+backupfiles.ManifestSuffix))
 		n.pass(time.Hour, day, day, day, day)
 		n.leftoversAre("before-restore unchecked")
-		if len(n.folder.names) != n.plan.Keep+2 || len(n.folder.manifests) != n.plan.Keep+1 {
-			t.Errorf("left are %q, and the manifests %v", n.folder.names, n.folder.manifests)
+		if len(n.folder.allBackupNames) != n.plan.Keep+2 || len(n.folder.manifests) != n.plan.Keep+1 {
+			t.Errorf("left are %q, and the manifests %v", n.folder.allBackupNames, n.folder.manifests)
 		}
 	}
 }
@@ -93,8 +93,8 @@ func TestBackupWithoutItsFilesIsNotGood(t *testing.T) {
 	n.pass(day, day, day, time.Hour, time.Hour)
 	n.shows(-1, "reserved for the chat. Free up space, or move the backups",
 		"it is missing 1 file")
-	if n.tries != 5 || len(n.folder.names) != 3 {
-		t.Errorf("%d attempts have left %q", n.tries, n.folder.names)
+	if n.tries != 5 || len(n.folder.allBackupNames) != 3 {
+		t.Errorf("%d attempts have left %q", n.tries, n.folder.allBackupNames)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestFormerFolderWithABackupOfTheSameSecond(t *testing.T) {
 	for _, n := range []*nights{newNights(t), newBucketNights(t).nights} {
 		former := t.TempDir()
 		n.must(saveFormerFolder(n.data, former))
-		n.write(filepath.Join(former, n.plan.last), n.home, n.clock, 4711)
+		n.write(filepath.Join(former, n.plan.lastBackup), n.home, n.clock, 4711)
 		if folders, _ := formerFolders(t.Context(), n.data, n.home, n.plan); len(folders) != 1 ||
 			len(folders[0].Leftovers) != 1 {
 			t.Errorf("beside %s, the former folders are %v", n.plan.Dir, folders)

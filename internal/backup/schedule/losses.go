@@ -14,9 +14,9 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// A new backup makes the latest point restorable again, but brings back no earlier one, and whatever deleted or damaged
-// the backups may do so again. The ledger therefore keeps each loss, and status fails, until an operator acknowledges
-// it. Only the return of the same backup withdraws a loss, as when a disk is mounted again.
+// A new backup makes the latest point restorable again, but not the earlier points that were lost, and whatever deleted
+// or damaged the backups may do so again. The ledger therefore keeps each loss, and parleyd status fails, until an
+// operator acknowledges it. A loss is withdrawn only if the same backup reappears, as when a disk is mounted again.
 
 // Loss is something that a server wrote to its backup location, and later found to be missing or damaged.
 type Loss struct {
@@ -29,7 +29,8 @@ func (l Loss) String() string { return l.Path + ": " + l.Why }
 
 func (l Loss) id() string { return fmt.Sprint(l.At.UnixNano(), " ", l.Path) }
 
-// operatorChoices is the contents of choicesFile, through which commands talk to a server that may be stopped.
+// operatorChoices holds the deletions and acknowledgements that commands pass to a server. It is stored in choicesFile,
+// because the server may be stopped.
 type operatorChoices struct {
 	Deleted      []string `json:"deleted,omitempty"`      // names of backups
 	Acknowledged []string `json:"acknowledged,omitempty"` // see Loss.id
@@ -37,14 +38,14 @@ type operatorChoices struct {
 
 const choicesFile = "backup-choices.json"
 
-func loadChoices(data string) (c operatorChoices) {
+func loadOperatorChoices(data string) (c operatorChoices) {
 	_ = loadJSON(data, choicesFile, &c) // most servers have no such file
 	return c
 }
 
 // Acknowledge tells the server in a data directory that an operator has seen these losses.
 func Acknowledge(data string, losses []Loss) error {
-	c := loadChoices(data)
+	c := loadOperatorChoices(data)
 	l, _ := loadLedger(data)
 	acknowledged := slices.DeleteFunc(l.Losses, func(loss Loss) bool { return !slices.Contains(c.Acknowledged, loss.id()) })
 	c.Acknowledged = nil
@@ -54,9 +55,10 @@ func Acknowledge(data string, losses []Loss) error {
 	return saveJSON(data, choicesFile, c)
 }
 
-// announceDeletion tells the server that an operator is about to delete these leftovers, so that they are no loss.
+// announceDeletion tells the server that an operator is about to delete these leftovers, so that it doesn't report them
+// as lost.
 func announceDeletion(data string, leftovers []Leftover) error {
-	c := loadChoices(data)
+	c := loadOperatorChoices(data)
 	l, _ := loadLedger(data)
 	c.Deleted = slices.DeleteFunc(c.Deleted, func(name string) bool {
 		return l.Backups[name] == nil && !slices.Contains(l.OfRemovedServers, name)
@@ -67,14 +69,14 @@ func announceDeletion(data string, leftovers []Leftover) error {
 	return saveJSON(data, choicesFile, c)
 }
 
-func (l *ledger) dropAcknowledged(data string) {
+func (l *backupLedger) dropAcknowledgedLosses(data string) {
 	if len(l.Losses) > 0 {
-		acknowledged := loadChoices(data).Acknowledged
+		acknowledged := loadOperatorChoices(data).Acknowledged
 		l.dropLosses(func(loss Loss) bool { return slices.Contains(acknowledged, loss.id()) })
 	}
 }
 
-func (l *ledger) dropLosses(isChosen func(Loss) bool) {
+func (l *backupLedger) dropLosses(isChosen func(Loss) bool) {
 	before := len(l.Losses)
 	l.Losses = slices.DeleteFunc(l.Losses, isChosen)
 	l.isEdited = l.isEdited || len(l.Losses) < before
@@ -102,7 +104,7 @@ func (s *scheduler) describeLosses() string {
 func (s *scheduler) findLostBackups() {
 	l := s.ledger
 	listed := map[string]*backupFile{}
-	for _, b := range s.folder.files {
+	for _, b := range s.folder.ownBackups {
 		listed[b.name] = b
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.Backups)) {
@@ -111,33 +113,33 @@ func (s *scheduler) findLostBackups() {
 		b := listed[name]
 		isOwn := strings.HasPrefix(name, s.folder.prefix)
 		switch {
-		case b == nil && e.IsWatched && isOwn && !s.isAccountedFor(name):
+		case b == nil && e.IsWatched && isOwn && !s.mayHaveRemovedBackup(name):
 			s.recordDamage(name, noLongerExists)
-		case b == nil || b.readAt.IsZero() || !isOwn:
-		case b.readErr != nil:
-			s.recordDamage(name, b.readErr.Error())
+		case b == nil || b.verifiedAt.IsZero() || !isOwn:
+		case b.verifyErr != nil:
+			s.recordDamage(name, b.verifyErr.Error())
 		case e.Damage != "":
 			e.Damage = ""
 			l.dropLosses(func(loss Loss) bool { return loss.Path == s.folder.Path(name) })
 		}
 		e.IsWatched = b != nil && isOwn
 		l.isEdited = l.isEdited || *e != before
-		if b == nil && l.remaining(name) <= 0 {
+		if b == nil && l.remainingPeriod(name) <= 0 {
 			delete(l.Backups, name)
 			l.isEdited = true
 		}
 	}
-	s.findLostOfRemovedServers()
-	// A directory is listed every second, which is too often to save.
+	s.findLostBackupsOfRemovedServers()
+	// Save the time of the check only occasionally, because a directory is listed every second.
 	if now := s.now(); now.Sub(l.CheckedAt).Abs() >= bucketScanInterval || l.isEdited {
 		l.CheckedAt = now.UTC()
 		l.isEdited = true
 	}
 }
 
-// findLostOfRemovedServers notices that a removed server's full backup is gone. After a move to a new machine, only those
-// backups cover the past.
-func (s *scheduler) findLostOfRemovedServers() {
+// findLostBackupsOfRemovedServers notices that a removed server's full backup is gone. After a move to a new machine,
+// only those backups cover the past.
+func (s *scheduler) findLostBackupsOfRemovedServers() {
 	l := s.ledger
 	var watched []string
 	for _, leftover := range s.folder.Leftovers {
@@ -153,7 +155,8 @@ func (s *scheduler) findLostOfRemovedServers() {
 			return slices.ContainsFunc(watched, func(name string) bool { return loss.Path == s.folder.Path(name) })
 		})
 		for _, name := range l.OfRemovedServers {
-			if !slices.Contains(s.folder.names, name) && !slices.Contains(loadChoices(s.data.Path).Deleted, name) {
+			if !slices.Contains(s.folder.allBackupNames, name) &&
+				!slices.Contains(loadOperatorChoices(s.data.Path).Deleted, name) {
 				s.addLoss(name, noLongerExists)
 			}
 		}
@@ -164,20 +167,20 @@ func (s *scheduler) findLostOfRemovedServers() {
 	l.OfRemovedServers = watched
 }
 
-// watchesRemovedServers reports whether this is the cluster's only server. Otherwise it couldn't tell a loss from a
-// parleyd backup delete on another server.
+// watchesRemovedServers reports whether this server checks the backups of removed servers. Only a cluster's sole server
+// does, because with several, a missing backup may have been deleted with parleyd backup delete on another server.
 func (f *Folder) watchesRemovedServers() bool {
 	home, err := serverdir.LoadHome(f.data.Path) // f.home has the membership from when the server started
-	return err == nil && len(home.Servers()) == 1 && !f.isFormer
+	return err == nil && len(home.Servers()) == 1 && !f.isFormerLocation
 }
 
-// awaitsReturn reports whether one of the folder's backups is missing, and no operator has seen that yet. It may only have
-// been moved, so its manifest, segments and attachments must stay.
-func (l *ledger) awaitsReturn(f *Folder) bool {
+// hasUnacknowledgedMissingBackup reports whether one of the folder's backups is missing and no operator has
+// acknowledged that. The backup may only have been moved, so its manifest, segments and attachments must stay.
+func (l *backupLedger) hasUnacknowledgedMissingBackup(f *Folder) bool {
 	for name, e := range l.Backups {
 		isPending := func(loss Loss) bool { return loss.Path == f.Path(name) }
 		isExpected := e.IsWatched || (e.Damage != "" && slices.ContainsFunc(l.Losses, isPending))
-		if isExpected && !slices.Contains(f.names, name) {
+		if isExpected && !slices.Contains(f.allBackupNames, name) {
 			return true
 		}
 	}
@@ -186,38 +189,40 @@ func (l *ledger) awaitsReturn(f *Folder) bool {
 
 func (s *scheduler) recordDamage(name, why string) {
 	e := s.ledger.Backups[name]
-	if e.Damage == "" && !slices.Contains(loadChoices(s.data.Path).Deleted, name) {
+	if e.Damage == "" && !slices.Contains(loadOperatorChoices(s.data.Path).Deleted, name) {
 		e.Damage = why
 		s.addLoss(name, why)
 	}
 }
 
-// isUnaware reports whether a command has found damage to a watched backup that the ledger doesn't have.
-func (l *ledger) isUnaware(b *backupFile) bool {
+// lacksReportedDamage reports whether a command has found damage to a backup that the ledger tracks but still considers
+// intact.
+func (l *backupLedger) lacksReportedDamage(b *backupFile) bool {
 	e := l.Backups[b.name]
-	if e == nil || !e.IsWatched || e.Damage != "" || b.readAt.IsZero() {
+	if e == nil || !e.IsWatched || e.Damage != "" || b.verifiedAt.IsZero() {
 		return false
 	}
-	return b.readErr != nil || (e.MissingFiles != nil && b.missingFiles.Files-b.missingFiles.Unverified > *e.MissingFiles)
+	return b.verifyErr != nil || (e.MissingFiles != nil && b.missingFiles.Files-b.missingFiles.Unverified > *e.MissingFiles)
 }
 
-// isAccountedFor reports whether the server itself may have renamed or pruned a backup that is gone. The ledger doesn't
-// show that after a crash or a rollback.
-func (s *scheduler) isAccountedFor(name string) bool {
-	if slices.Contains(s.folder.inherited, strings.TrimSuffix(name, ".backup")+PreRollbackSuffix) {
+// mayHaveRemovedBackup reports whether the server itself may have renamed or pruned a backup that is gone. The ledger
+// doesn't show that after a crash or a rollback.
+func (s *scheduler) mayHaveRemovedBackup(name string) bool {
+	if slices.Contains(s.folder.inheritedBackups, strings.TrimSuffix(name, ".backup")+PreRollbackSuffix) {
 		return true
 	}
 	newer := 0
-	for _, b := range s.folder.files {
-		if b.prefix == s.folder.prefix && b.name > name && b.readErr == nil && !s.plan.isExtra(b.name) {
+	for _, b := range s.folder.ownBackups {
+		if b.prefix == s.folder.prefix && b.name > name && b.verifyErr == nil && !s.plan.isExtra(b.name) {
 			newer++
 		}
 	}
-	return newer >= s.plan.Keep && s.ledger.remaining(name) <= 0
+	return newer >= s.plan.Keep && s.ledger.remainingPeriod(name) <= 0
 }
 
-// findLostAttachments must be called after a check of these backups' attachments. What a backup has lacked from the start
-// is no loss. isCorrupt is true if the check has found a copy to be corrupt for the first time.
+// findLostAttachments records a loss if these backups are missing more attachments than at the previous check.
+// Attachments that a backup never had don't count. Call it after each check. isCorrupt is true if the check has found a
+// newly corrupt copy.
 func (s *scheduler) findLostAttachments(backups []*backupFile, isCorrupt bool) {
 	var worst backupfiles.MissingSummary
 	for _, b := range backups {
@@ -235,7 +240,7 @@ func (s *scheduler) findLostAttachments(backups []*backupFile, isCorrupt bool) {
 }
 
 // setMissingFiles records how many attachments a backup lacks, and reports whether that is more than at the last check.
-func (l *ledger) setMissingFiles(name string, count int64) (isWorse bool) {
+func (l *backupLedger) setMissingFiles(name string, count int64) (isWorse bool) {
 	e := l.Backups[name]
 	if e == nil || (e.MissingFiles != nil && *e.MissingFiles == count) {
 		return false

@@ -212,7 +212,7 @@ func TestLostBackupKeepsWhatItNeeds(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newTeam(t, true, true)
-			lost := m.plan.last
+			lost := m.plan.lastBackup
 			m.attach()
 			m.pass(time.Minute, time.Second)
 			needed := append(m.store.named(".age"), slices.Max(m.store.named(".segment")), lost+".manifest")

@@ -14,33 +14,33 @@ import (
 	"parley/realnet/operator"
 )
 
-// A location can be the flag of one server, which its replacement or a restored server doesn't have. The cluster
-// therefore records in the setting backup-off-site that it has had an off-site backup, and parleyd status fails while
-// the setting is on and no server writes one.
+// An off-site location may be set only by one server's flag, which a replacement or restored server doesn't inherit.
+// The cluster therefore records in the setting backup-off-site that it has had an off-site backup. parleyd status fails
+// while that setting is on and no server writes such a backup.
 
 // isOffSite reports whether a location is one that an operator has chosen, outside the data directory.
 func (d DataDir) isOffSite(location string) bool {
 	if bucket.IsURL(location) {
 		return true
 	}
-	data, _ := remembered.Absolute(d.Path) // on error, it contains nothing
+	data, _ := remembered.Absolute(d.Path) // on error, no location counts as inside it
 	inside, err := filepath.Rel(data, location)
 	return location != "" && location != d.DefaultFolder && (err != nil || !filepath.IsLocal(inside))
 }
 
-// outlivesDisk reports whether a location survives the loss of the server's disk.
-func (d DataDir) outlivesDisk(location string) bool {
+// survivesDiskLoss reports whether a location survives the loss of the server's disk.
+func (d DataDir) survivesDiskLoss(location string) bool {
 	return !localdisk.OnServersDisk(location, d.Path)
 }
 
-// replaces reports whether the backups in a location are at least as safe as those in a former one.
-func (d DataDir) replaces(location, former string) bool {
-	return (d.isOffSite(location) || !d.isOffSite(former)) && (d.outlivesDisk(location) || !d.outlivesDisk(former))
+// isAtLeastAsSafe reports whether the backups in a location are at least as safe as those in a former one.
+func (d DataDir) isAtLeastAsSafe(location, former string) bool {
+	return (d.isOffSite(location) || !d.isOffSite(former)) && (d.survivesDiskLoss(location) || !d.survivesDiskLoss(former))
 }
 
 // countsAsOffSite is like isOffSite, but excludes a directory on the server's disk.
 func (d DataDir) countsAsOffSite(location string) bool {
-	return d.isOffSite(location) && d.outlivesDisk(location)
+	return d.isOffSite(location) && d.survivesDiskLoss(location)
 }
 
 // offSiteState is what a server reports about off-site backups.
@@ -51,8 +51,8 @@ func (s *Service) OffSiteBackup() (has, expects bool) {
 	return s.offSite.has.Load(), s.offSite.expects.Load()
 }
 
-// offSiteSettleTime is how long a server has off-site backups before it turns the setting on again. The plan lags
-// behind the command that turns off both the backups and the setting.
+// offSiteSettleTime is how long a server must have had off-site backups before it turns backup-off-site on again. The
+// delay is needed because the plan lags behind a command that turns off both the backups and that setting.
 const offSiteSettleTime = 30 * time.Second
 
 // watchOffSite keeps OffSiteBackup and the setting up to date, until ctx is done.
@@ -63,9 +63,9 @@ func (s *Service) watchOffSite(ctx context.Context, isExpected func() bool) {
 		has := s.cfg.Data.countsAsOffSite(plan.Dir)
 		expects := isExpected() && !has && plan.FlagDir() != remembered.Off
 		s.offSite.has.Store(has)
-		s.offSite.expects.Store(expects && !isTrial(ctx, s.cfg.Data.Path))
+		s.offSite.expects.Store(expects && !isTrialCluster(ctx, s.cfg.Data.Path))
 		switch {
-		case !has || plan.last == "" || isExpected():
+		case !has || plan.lastBackup == "" || isExpected():
 			unrecordedSince = time.Time{}
 		case unrecordedSince.IsZero():
 			unrecordedSince = time.Now()
@@ -81,21 +81,22 @@ func (s *Service) watchOffSite(ctx context.Context, isExpected func() bool) {
 	}
 }
 
-// recordOffSite turns the setting on. If that fails, watchOffSite tries again.
+// recordOffSite turns on the setting backup-off-site. If that fails, watchOffSite tries again.
 func recordOffSite(ctx context.Context, data string) {
 	ctx, cancel := context.WithTimeout(ctx, majorityTimeout)
 	defer cancel()
 	_, _ = operator.Operate(ctx, data, chat.Set{Name: chat.OffSiteBackupName, Value: "on"})
 }
 
-// announceOffSite turns the setting on before the first backup in a location, so that a cluster that is restored from
-// that backup has it. A mistyped location must not turn it on, so it first tests that it can write there.
-func (s *scheduler) announceOffSite(ctx context.Context) {
-	if s.plan.last != "" || !s.data.countsAsOffSite(s.plan.Dir) || s.isOffSiteExpected() {
+// enableOffSiteSetting turns on the setting backup-off-site before the first backup in a location, so that a cluster
+// restored from that backup has the setting. It first tests that it can write there, because a mistyped location must
+// not turn the setting on.
+func (s *scheduler) enableOffSiteSetting(ctx context.Context) {
+	if s.plan.lastBackup != "" || !s.data.countsAsOffSite(s.plan.Dir) || s.isOffSiteExpected() {
 		return
 	}
 	if dir := s.folder.directory(); dir != "" {
-		_ = os.MkdirAll(dir, 0o700) // as the backup would
+		_ = os.MkdirAll(dir, 0o700) // the backup would create it too
 	}
 	if s.folder.probe(ctx) {
 		recordOffSite(ctx, s.data.Path)

@@ -10,8 +10,9 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// Erasure doesn't reach the old files that recover keeps. If the new cluster has everything in them, they are no more
-// than a backup from the time of the recovery, and expire like one. Otherwise only parleyd recover clean deletes them.
+// Erasure doesn't apply to the old files that parleyd recover sets aside. If the new cluster has all of their data,
+// they are equivalent to a backup taken at the recovery, and expire like one. Otherwise only parleyd recover clean
+// deletes them.
 
 // retention returns how long the plan keeps a backup. A server without backups uses the default.
 func (p Plan) retention() time.Duration {
@@ -23,12 +24,13 @@ func (p Plan) retention() time.Duration {
 	return every * min(time.Duration(p.Keep), forever/every)
 }
 
-// expireOldDirectories must be called after a new backup and its pruning. It waits until the backups from before the
-// recovery are gone, because the scheduler recognises them by the old files.
+// expireOldDirectories deletes the expired directories that parleyd recover has set aside. Call it after a new backup
+// and its pruning. It waits until the backups from before the recovery are gone, because the scheduler needs the old
+// files to recognise those backups.
 func (s *scheduler) expireOldDirectories() {
 	spared := s.folder.protectedPrefixes()
 	awaitsPruning := func(b *backupFile) bool { return b.prefix != s.folder.prefix && !spared[b.prefix] }
-	if !slices.ContainsFunc(s.folder.files, awaitsPruning) {
+	if !slices.ContainsFunc(s.folder.ownBackups, awaitsPruning) {
 		deleteOldDirectories(expiredDirectories(s.data.Path, s.plan, s.now()), s.log)
 	}
 }

@@ -15,32 +15,34 @@ import (
 
 // The time in a backup's name comes from a clock that may have been wrong, so the backups of one cluster are ordered by
 // log index instead. A later time with a lower index indicates a rollback, unless the server saw its clock go
-// backwards: see Plan.futureDated.
+// backwards: see Plan.futureDatedBackups.
 
 // hasComparableIndex reports whether b is a verified backup of the current cluster, regardless of its date.
 func (f *Folder) hasComparableIndex(b *backupFile) bool {
-	return b.prefix == f.prefix && b.readErr == nil && !b.readAt.IsZero()
+	return b.prefix == f.prefix && b.verifyErr == nil && !b.verifiedAt.IsZero()
 }
 
-func (p Plan) isFutureDated(b *backupFile) bool { return strings.Contains(p.futureDated, b.name) }
+func (p Plan) isFutureDated(b *backupFile) bool {
+	return strings.Contains(p.futureDatedBackups, b.name)
+}
 
 // futureDatedNames returns the names of this server's backups that are dated later than one created after them, which
 // means that the clock was set back. Call it after creating a backup.
 func (f *Folder) futureDatedNames(plan Plan) string {
 	var names []string
-	for _, b := range f.files {
-		if b.prefix == f.prefix && (b.name > plan.last || plan.isFutureDated(b)) {
+	for _, b := range f.ownBackups {
+		if b.prefix == f.prefix && (b.name > plan.lastBackup || plan.isFutureDated(b)) {
 			names = append(names, b.name)
 		}
 	}
 	return strings.Join(names, " ")
 }
 
-// renamePreRollback adds PreRollbackSuffix to each backup whose log index is higher than that of a later backup. The
-// log will eventually pass that index again, after which only the name protects the backup from pruning.
-func (f *Folder) renamePreRollback(ctx context.Context, plan Plan) (err error) {
-	lowest := f.find(plan.last).head.Index
-	f.files = slices.DeleteFunc(f.files, func(b *backupFile) bool {
+// renamePreRollbackBackups adds PreRollbackSuffix to each backup whose log index is higher than that of a later backup.
+// The log will eventually pass that index again, after which only the name protects the backup from pruning.
+func (f *Folder) renamePreRollbackBackups(ctx context.Context, plan Plan) (err error) {
+	lowest := f.find(plan.lastBackup).head.Index
+	f.ownBackups = slices.DeleteFunc(f.ownBackups, func(b *backupFile) bool {
 		switch {
 		case !f.hasComparableIndex(b):
 		case b.head.Index > lowest:
@@ -57,15 +59,15 @@ func (f *Folder) renamePreRollback(ctx context.Context, plan Plan) (err error) {
 // keepAsLeftover adds PreRollbackSuffix to a backup's name.
 func (f *Folder) keepAsLeftover(ctx context.Context, b *backupFile) error {
 	name := strings.TrimSuffix(b.name, ".backup") + PreRollbackSuffix
-	f.inherited = append(f.inherited, name) // until the next listing, its segments must not appear to have no backup
+	f.inheritedBackups = append(f.inheritedBackups, name) // keeps its segments from being pruned until the next listing
 	return f.renameBackup(ctx, b, name)
 }
 
 // sortByLogIndex sorts the backups by descending log index. For equal indexes, a backup with a trusted date comes
 // first.
 func (f *Folder) sortByLogIndex(plan Plan) {
-	sortSubset(f.files, f.hasComparableIndex, func(a, b *backupFile) int {
-		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), falseFirst(plan.isFutureDated(a), plan.isFutureDated(b)))
+	sortSubset(f.ownBackups, f.hasComparableIndex, func(a, b *backupFile) int {
+		return cmp.Or(cmp.Compare(b.head.Index, a.head.Index), compareFalseFirst(plan.isFutureDated(a), plan.isFutureDated(b)))
 	})
 }
 
@@ -81,7 +83,7 @@ func sortSubset[T any](list []T, chosen func(T) bool, compare func(a, b T) int) 
 	}
 }
 
-func falseFirst(a, b bool) int {
+func compareFalseFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -95,7 +97,7 @@ func falseFirst(a, b bool) int {
 type ListedBackup struct {
 	Store   objstore.Store
 	Name    string
-	Cluster string // the first digits of its ID
+	Cluster string // the first digits of the cluster's ID
 	Taken   time.Time
 	Index   uint64 // log index; 0 if unknown
 	Size    int64
@@ -131,7 +133,7 @@ func List(ctx context.Context, store objstore.Store) (found []ListedBackup, err 
 // SortNewestFirst sorts backups by log index within a cluster, and otherwise by date.
 func SortNewestFirst(found []ListedBackup) {
 	slices.SortStableFunc(found, func(a, b ListedBackup) int {
-		return cmp.Or(falseFirst(a.IsInFuture(), b.IsInFuture()), b.Taken.Compare(a.Taken))
+		return cmp.Or(compareFalseFirst(a.IsInFuture(), b.IsInFuture()), b.Taken.Compare(a.Taken))
 	})
 	clusters := map[string]bool{}
 	for _, b := range found {

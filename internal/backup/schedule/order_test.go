@@ -13,7 +13,7 @@ import (
 // backUpAfter restarts the server with its clock moved, and returns the backup that it makes.
 func (n *nights) backUpAfter(moved time.Duration, index raft.Index) string {
 	n.start(n.data.Path, nil)
-	n.create = func(_ context.Context, o BackupSpec) error {
+	n.createBackup = func(_ context.Context, o BackupSpec) error {
 		n.write(o.Path, n.home, n.clock, index)
 		return nil
 	}

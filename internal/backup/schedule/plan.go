@@ -32,16 +32,18 @@ type Plan struct {
 	// accept a backup.
 	formerDir string
 
-	// last and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a restart.
-	last           string // name of the latest backup
-	lastIndex      uint64 // its log index; 0 if that is unknown
-	lastMountPoint string // mount point of the disk that holds it
-	isLastAdopted  bool   // it was found in the location, so the server may have taken later backups elsewhere
+	// lastBackup and lastMountPoint are persisted, so that a lost backup or unmounted disk is detected even after a
+	// restart.
+	lastBackup          string // name of the latest backup
+	lastBackupIndex     uint64 // its log index; 0 if that is unknown
+	lastMountPoint      string // mount point of the disk that holds it
+	isLastBackupAdopted bool   // the latest backup was found in the location, not taken by this server's scheduler
 
-	// futureDated lists, separated by spaces, the backups whose date is later than that of a backup created after them.
-	futureDated string
-	// extra lists, separated by spaces, the backups that were taken on request while none was due.
-	extra string
+	// futureDatedBackups lists, separated by spaces, the backups whose date is later than that of a backup created
+	// after them.
+	futureDatedBackups string
+	// extraBackups lists, separated by spaces, the backups that were taken on request while none was due.
+	extraBackups string
 }
 
 // scheduleSettings is the schedule requested by a server or its cluster, in command-line syntax. An empty field is
@@ -51,10 +53,10 @@ type scheduleSettings struct{ dir, every, keep string }
 // DefaultPlan has the interval and the number of backups that apply unless others are set.
 var DefaultPlan = Plan{Every: trust.Lifetime(24 * time.Hour), Keep: chat.DefaultBackupKeep}
 
-// RecipientKey is the remembered copy of the setting backup-recipient.
+// RecipientKey is the key under which a server remembers the setting backup-recipient.
 const RecipientKey = "cluster-backup-recipient"
 
-// LocationKey is the remembered copy of the setting backup-location.
+// LocationKey is the key under which a server remembers the setting backup-location.
 const LocationKey = "cluster-backup-location"
 
 // clusterScheduleSettings converts the cluster's backup settings into changes for LoadPlan. Continuous backup needs
@@ -91,12 +93,12 @@ func LoadPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 	}
 	p.Dir, p.allowsUnencrypted = bucket.CutUnencrypted(p.Dir)
 	if p.Dir == cmp.Or(old["last-backup-folder"], old["backups"]) {
-		p.last = old["last-backup"]
-		p.lastIndex, _ = strconv.ParseUint(old["last-backup-index"], 10, 64)
+		p.lastBackup = old["last-backup"]
+		p.lastBackupIndex, _ = strconv.ParseUint(old["last-backup-index"], 10, 64)
 		p.lastMountPoint = old["backup-mount"]
-		p.isLastAdopted = p.last != "" && old["adopted-backup"] == p.last
-		p.futureDated = old["backups-ahead"]
-		p.extra = old["extra-backups"]
+		p.isLastBackupAdopted = p.lastBackup != "" && old["adopted-backup"] == p.lastBackup
+		p.futureDatedBackups = old["backups-ahead"]
+		p.extraBackups = old["extra-backups"]
 	}
 	if text := cmp.Or(p.fromFlags.every, p.fromCluster.every); text != "" &&
 		(p.Every.Set(text) != nil || time.Duration(p.Every) < time.Second) {
@@ -131,27 +133,27 @@ func LastKnownPlan(data DataDir, changes remembered.Settings) (Plan, error) {
 // Save persists the plan in a data directory.
 func (p Plan) Save(data string) error {
 	lastFolder := p.Dir
-	lastIndex := fmt.Sprint(p.lastIndex)
-	if p.last == "" {
+	lastIndex := fmt.Sprint(p.lastBackupIndex)
+	if p.lastBackup == "" {
 		lastIndex = ""
 		lastFolder = ""
 	}
 	adopted := ""
-	if p.isLastAdopted {
-		adopted = p.last
+	if p.isLastBackupAdopted {
+		adopted = p.lastBackup
 	}
 	return remembered.Update(data, remembered.Settings{
 		"backups": p.fromFlags.dir, "backup-every": p.fromFlags.every, "backup-keep": p.fromFlags.keep,
 		"cluster-backup-every": p.fromCluster.every, "cluster-backup-keep": p.fromCluster.keep,
 		RecipientKey:  p.recipient,
 		LocationKey:   p.fromCluster.dir,
-		"last-backup": p.last, "last-backup-folder": lastFolder, "backup-mount": p.lastMountPoint,
-		"last-backup-index": lastIndex, "backups-ahead": p.futureDated, "extra-backups": p.extra,
+		"last-backup": p.lastBackup, "last-backup-folder": lastFolder, "backup-mount": p.lastMountPoint,
+		"last-backup-index": lastIndex, "backups-ahead": p.futureDatedBackups, "extra-backups": p.extraBackups,
 		"adopted-backup": adopted,
 	})
 }
 
-// SaveInitial is Save for a command that prepares a server's first start.
+// SaveInitial is like Save, for a command that prepares a server's first start.
 func (p Plan) SaveInitial(data DataDir) error {
 	if err := openLedger(data, p).save(data.Path); err != nil {
 		return err
@@ -159,8 +161,8 @@ func (p Plan) SaveInitial(data DataDir) error {
 	return p.Save(data.Path)
 }
 
-// origin explains where the plan comes from and how to change it.
-func (p Plan) origin() string {
+// describeSource explains where the plan comes from and how to change it.
+func (p Plan) describeSource() string {
 	switch {
 	case p.fromFlags.dir == remembered.Off:
 		return "the server was started with --backups off. To turn them on, pass --backups DIR, or --backups default for the cluster's settings"
@@ -192,7 +194,7 @@ func ParseRecipients(value string) (*backupcrypt.Recipients, error) {
 func (p Plan) FlagDir() string { return p.fromFlags.dir }
 
 // LastTaken returns the time in the name of the server's latest backup, or the zero time if it has none.
-func (p Plan) LastTaken() time.Time { return TimeInName(p.last) }
+func (p Plan) LastTaken() time.Time { return TimeInName(p.lastBackup) }
 
 // IsClusterLocation reports whether Dir comes from the setting backup-location.
 func (p Plan) IsClusterLocation() bool {
@@ -202,13 +204,14 @@ func (p Plan) IsClusterLocation() bool {
 // Recipients returns the keys for which backups are encrypted, or nil if they aren't.
 func (p Plan) Recipients() (*backupcrypt.Recipients, error) { return ParseRecipients(p.recipient) }
 
-// needsKey reports whether the plan would send unencrypted backups to a bucket, although no operator has chosen that.
-func (p Plan) needsKey() bool {
+// needsEncryptionChoice reports whether the plan would send unencrypted backups to a bucket, although no operator has
+// chosen that.
+func (p Plan) needsEncryptionChoice() bool {
 	return bucket.IsURL(p.Dir) && p.recipient == "" && !p.allowsUnencrypted
 }
 
-// keyRemedy says how to make the choice that needsKey is about.
-func (p Plan) keyRemedy(data DataDir) string {
+// encryptionChoiceRemedy returns a hint on how to set an encryption key, or to allow unencrypted backups in the bucket.
+func (p Plan) encryptionChoiceRemedy(data DataDir) string {
 	optOut := "start the server with --backups " + data.Quote(bucket.WithUnencrypted(p.Dir))
 	if p.IsClusterLocation() {
 		optOut = "run:  " + data.Command("parleyd set "+chat.BackupLocationName+" "+data.Quote(bucket.WithUnencrypted(p.Dir)))

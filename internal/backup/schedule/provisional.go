@@ -15,20 +15,22 @@ import (
 // A test restore or a copy of a data directory can run next to the live cluster. It must not write or prune in that
 // cluster's backup location, unless the operator passes it --backups.
 
-// WithheldKey is the remembered backup location of the cluster that this server was restored or copied from.
+// WithheldKey is the key under which a server remembers the backup location of the cluster that it was restored or
+// copied from.
 const WithheldKey = "withheld-backups"
 
-// OnHoldKey is the remembered value of the setting backup-location, while the server waits for the confirmation of a
-// restore before it uses that location.
+// OnHoldKey is the key under which a server remembers the setting backup-location, while it may not use that location
+// because the restore is unconfirmed.
 const OnHoldKey = "backups-on-hold"
 
-// confirmedKey is the remembered epoch of a restored cluster that is known to be confirmed.
+// confirmedKey is the key under which a server remembers the epoch of a restored cluster that is known to be confirmed.
 const confirmedKey = "confirmed-epoch"
 
-// trialKey is the remembered epoch of a cluster that recover --trial has created.
+// trialKey is the key under which a server remembers the epoch of a cluster that recover --trial has created.
 const trialKey = "trial-epoch"
 
-// grantedKey is the remembered inode of a copied data directory whose server was passed --backups.
+// grantedKey is the key under which a server remembers the inode of a copied data directory, once it was passed
+// --backups.
 const grantedKey = "backups-granted-to"
 
 // RecordWithheldLocation records that a restored server doesn't use the location that it was restored from, so that its status says
@@ -45,18 +47,19 @@ func MarkTrial(data string, epoch uint64) error {
 	return remembered.Update(data, remembered.Settings{trialKey: strconv.FormatUint(epoch, 10)})
 }
 
-// isTrial reports whether the running server's cluster was passed to MarkTrial, and has not been confirmed since.
-func isTrial(ctx context.Context, data string) bool {
+// isTrialCluster reports whether the running server's cluster was passed to MarkTrial, and has not been confirmed since.
+func isTrialCluster(ctx context.Context, data string) bool {
 	known, _ := remembered.Load(data) // the scheduler reports the error
 	if known[trialKey] == "" {
 		return false
 	}
 	home, err := serverdir.LoadHome(data)
-	return err == nil && known[trialKey] == strconv.FormatUint(home.Epoch, 10) && isUnconfirmed(ctx, data)
+	return err == nil && known[trialKey] == strconv.FormatUint(home.Epoch, 10) && isUnconfirmedRestore(ctx, data)
 }
 
-// withheldNotes returns the status note of a server that hasn't been given a location since it was restored or copied.
-func withheldNotes(data DataDir, plan Plan) []string {
+// withheldLocationNotes returns a status note if the server has not been given a backup location since it was restored
+// or copied.
+func withheldLocationNotes(data DataDir, plan Plan) []string {
 	known, _ := remembered.Load(data.Path) // the scheduler reports the error
 	location := cmp.Or(known[OnHoldKey], known[WithheldKey])
 	if location == "" || location == plan.Dir || plan.FlagDir() != "" {
@@ -69,8 +72,9 @@ func withheldNotes(data DataDir, plan Plan) []string {
 		"Unless it is a test, start it once with --backups %s", location, data.Quote(location))}
 }
 
-// checkCopy fails if the data directory is a copy, and its plan uses a location that only the original was passed.
-func (s *Service) checkCopy(plan Plan) error {
+// checkCopiedDataDir fails if the data directory is a copy and still uses the backup location that was passed to the
+// original server.
+func (s *Service) checkCopiedDataDir(plan Plan) error {
 	data := s.cfg.Data
 	inode, isCopy := serverdir.IdentifyDir(data.Path)
 	if !isCopy || plan.Dir == "" || plan.Dir == data.DefaultFolder {
@@ -87,12 +91,12 @@ func (s *Service) checkCopy(plan Plan) error {
 		"If the original will never run again, start the server once with --backups %s", plan.Dir, data.Quote(plan.Dir))
 }
 
-// holdLocation removes the cluster's location from its settings while the cluster is an unconfirmed restore. The server
-// then uses its default folder.
-func (s *Service) holdLocation(ctx context.Context, cluster remembered.Settings) remembered.Settings {
+// withholdClusterLocation removes the cluster's location from its settings while the cluster is an unconfirmed restore.
+// The server then uses its default folder.
+func (s *Service) withholdClusterLocation(ctx context.Context, cluster remembered.Settings) remembered.Settings {
 	data := s.cfg.Data.Path
 	onHold := cluster[LocationKey]
-	if onHold != "" && isUnconfirmed(ctx, data) {
+	if onHold != "" && isUnconfirmedRestore(ctx, data) {
 		cluster = cluster.With(remembered.Settings{LocationKey: ""})
 	} else {
 		onHold = ""
@@ -107,14 +111,14 @@ func (s *Service) holdLocation(ctx context.Context, cluster remembered.Settings)
 // restore or recovery, or a copied data directory. It returns true if it can't tell.
 func IsProvisional(ctx context.Context, data string) bool {
 	_, isCopy := serverdir.IdentifyDir(data)
-	return isCopy || isUnconfirmed(ctx, data)
+	return isCopy || isUnconfirmedRestore(ctx, data)
 }
 
-// confirmationTimeout limits the wait for a majority, which only a server that has seen no confirmation needs.
+// confirmationTimeout limits the wait for a majority when a server asks whether a restore has been confirmed.
 const confirmationTimeout = 3 * time.Second
 
-// isUnconfirmed reports whether the running server's cluster was restored and is not known to be confirmed.
-func isUnconfirmed(ctx context.Context, data string) bool {
+// isUnconfirmedRestore reports whether the running server's cluster was restored and is not known to be confirmed.
+func isUnconfirmedRestore(ctx context.Context, data string) bool {
 	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return true

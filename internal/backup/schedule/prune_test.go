@@ -47,7 +47,7 @@ func TestExtraBackupsNeverShortenTheRetainedPeriod(t *testing.T) {
 		prune := func(times []int, rule func([]pruneCandidate, int) []int) []int {
 			var backups []pruneCandidate
 			for i, at := range times {
-				backups = append(backups, pruneCandidate{isLatest: i == 0, isExtra: isExtra[at], isIntact: true})
+				backups = append(backups, pruneCandidate{isLatest: i == 0, isOnDemand: isExtra[at], isIntact: true})
 			}
 			for _, i := range slices.Backward(rule(backups, keep)) {
 				times = slices.Delete(times, i, i+1)
@@ -72,8 +72,8 @@ func TestExtraBackupsNeverShortenTheRetainedPeriod(t *testing.T) {
 // The backup after a gap outlasts any number of extra backups, and expires with the regular backup before it.
 func TestBackupAfterAGapIsKeptForTheRetainedPeriod(t *testing.T) {
 	regular := pruneCandidate{isIntact: true}
-	extra := pruneCandidate{isIntact: true, isExtra: true}
-	afterGap := pruneCandidate{isIntact: true, isExtra: true, isNeeded: true}
+	extra := pruneCandidate{isIntact: true, isOnDemand: true}
+	afterGap := pruneCandidate{isIntact: true, isOnDemand: true, isSegmentBase: true}
 	for _, c := range []struct {
 		backups []pruneCandidate
 		want    []int

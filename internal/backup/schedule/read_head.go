@@ -9,8 +9,8 @@ import (
 	"parley/realnet/backup"
 )
 
-// readHead checks an unencrypted backup without storing it, and returns its head.
-func readHead(ctx context.Context, store objstore.Store, e objstore.Entry) (backup.Head, error) {
+// readBackupHead checks an unencrypted backup without storing it, and returns its head.
+func readBackupHead(ctx context.Context, store objstore.Store, e objstore.Entry) (backup.Head, error) {
 	if e.Folder {
 		return backup.Head{}, errors.New("it is not a regular file")
 	} else if e.IsArchived {

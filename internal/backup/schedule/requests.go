@@ -89,7 +89,7 @@ func (s *scheduler) describeAttempt(err error) *wire.BackupResult {
 	if err != nil {
 		return failedBackup(err)
 	}
-	b := s.folder.find(s.plan.last)
+	b := s.folder.find(s.plan.lastBackup)
 	r := &wire.BackupResult{Name: b.name, Path: s.folder.Path(b.name), Index: b.head.Index, Bytes: b.info.Size,
 		TakenMs: b.head.Taken.UnixMilli(), Encrypted: b.recipients != "", MissingFiles: b.missingFiles.Files}
 	if s.lastFileCheck.problem != "" {

@@ -58,10 +58,10 @@ func TestRequestedBackupsLeaveTheScheduleAlone(t *testing.T) {
 func TestRequestDuringABackupGetsTheNextOne(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
-	write := n.create
+	write := n.createBackup
 	var results []<-chan *wire.BackupResult
-	n.create = func(ctx context.Context, o BackupSpec) error {
-		n.create = write
+	n.createBackup = func(ctx context.Context, o BackupSpec) error {
+		n.createBackup = write
 		results = append(results, n.state.requests.add(), n.state.requests.add())
 		return write(ctx, o)
 	}
@@ -105,7 +105,7 @@ func newAttachmentNights(t *testing.T, count int) *attachmentNights {
 	source := backupfiles.Sources{{Name: "n1", Get: func(context.Context, chat.File) (io.ReadCloser, error) {
 		return io.NopCloser(strings.NewReader("x")), nil
 	}}}
-	n.create = func(ctx context.Context, o BackupSpec) error {
+	n.createBackup = func(ctx context.Context, o BackupSpec) error {
 		at, err := bucket.Parse(o.Path)
 		n.must(err)
 		_, name := at.Split()
@@ -178,8 +178,8 @@ func TestBucketIsRepairedDaily(t *testing.T) {
 		n.must(n.folder.listAndVerify(t.Context(), false))
 		shared := n.folder.attachmentFolder()
 		shared.Recheck = slices.Clone
-		n.must(n.folder.checkFiles(t.Context(), shared, n.folder.files, n.clock))
-		if why := n.folder.find(n.plan.last).problem(n.clock); why != "" {
+		n.must(n.folder.checkFiles(t.Context(), shared, n.folder.ownBackups, n.clock))
+		if why := n.folder.find(n.plan.lastBackup).problem(n.clock); why != "" {
 			t.Errorf("%d hours after a copy began to %s: %s", within, harm, why)
 		}
 	}

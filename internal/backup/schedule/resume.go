@@ -17,7 +17,7 @@ const (
 	resumeEpochKey    = "resume-backups-epoch"
 )
 
-// Resumption is the change of the setting backup-location that is due when a restore is confirmed.
+// Resumption is a change to the setting backup-location that will be made when a restore is confirmed.
 type Resumption struct {
 	Location string // where the restore found the backups; empty if no change is due
 	Replaces string // the setting in the backup; empty for the default

@@ -25,18 +25,18 @@ import (
 // scheduler executes a Plan. Every second it scans the folder, creates a backup if one is due and publishes its
 // status. A backup counts only after the scheduler has read and verified it.
 type scheduler struct {
-	data      DataDir
-	plan      Plan
-	folder    *Folder
-	ledger    *ledger
-	state     *backupState
-	log       *slog.Logger
-	now       func() time.Time
-	create    func(context.Context, BackupSpec) error
-	freeSpace func(path string) (bytes int64, known bool)
+	data         DataDir
+	plan         Plan
+	folder       *Folder
+	ledger       *backupLedger
+	state        *backupState
+	log          *slog.Logger
+	now          func() time.Time
+	createBackup func(context.Context, BackupSpec) error
+	freeSpace    func(path string) (bytes int64, known bool)
 
-	// catchUp fetches the cluster's latest settings, and ends the scheduler's context if they change the plan.
-	catchUp func(context.Context)
+	// refreshSettings fetches the cluster's latest settings, and ends the scheduler's context if they change the plan.
+	refreshSettings func(context.Context)
 
 	settings          func() chat.Settings
 	isOffSiteExpected func() bool             // the setting backup-off-site
@@ -52,22 +52,23 @@ type scheduler struct {
 	// latestProblem is why the latest backup can't be used. It is empty again once that backup has been replaced.
 	latestProblem string
 
-	lastLogCheck  logCheck
-	segments      segmentChecks
-	spotChecks    spotChecks
-	lastFileCheck attachmentCheck
-	versions      *backupfiles.Versions
-	// copiesReadInHour is the hour, counted from 1970, whose share of the copies on a disk has been read; 0 at first.
-	copiesReadInHour int64
-	suspectFiles     map[chat.FileID]bool // the next check reads their copies
-	sweepNote        string               // why unused copies were kept
-	complaint        *ProblemReport       // nil unless one is being handled
-	lastComplaintAt  time.Time
+	lastSegmentSurvey segmentSurvey
+	segments          segmentChecks
+	spotChecks        spotChecks
+	lastFileCheck     attachmentCheck
+	versions          *backupfiles.Versions
+	// lastCopyCheckHour is the last hour, counted from 1970, in which a share of the attachment copies on a disk was
+	// read. It is 0 at first.
+	lastCopyCheckHour   int64
+	suspectFiles        map[chat.FileID]bool // the next check reads their copies
+	keptCopiesReason    string               // why unused copies were kept
+	problemReport       *ProblemReport       // nil unless one is being handled
+	lastProblemReportAt time.Time
 	// inspectedAt is the time of the latest backup that included the integrity checks of a bucket. It is zero if the
 	// next backup must include them.
 	inspectedAt time.Time
 
-	owesBackup bool // a requested backup has failed, so it is retried although none may be due
+	mustRetryRequestedBackup bool // a requested backup has failed, and is retried even if none is due
 
 	retryDelay time.Duration // doubles while attempts fail or their backups disappear
 	retryAt    time.Time
@@ -84,7 +85,7 @@ const (
 	bucketRetryInterval     = 30 * time.Second // time until the next listing after a failure
 	attachmentCheckInterval = 6 * time.Hour    // longest time between listings of the attachments in a bucket
 	recentCheckInterval     = 59 * time.Minute // time between listings of what the latest point needs from a bucket
-	diskCheckInterval       = time.Minute      // the same for a disk
+	diskCheckInterval       = time.Minute      // the same interval for backups on a disk
 
 	minDiskRate     = 256 << 10        // bytes per second; a slower disk is reported as hung
 	diskTimeoutBase = 10 * time.Second // time allowed for any disk operation, regardless of size
@@ -96,12 +97,12 @@ const (
 func newScheduler(data DataDir, home *serverdir.Home, plan Plan, state *backupState, log *slog.Logger) *scheduler {
 	s := &scheduler{data: data, plan: plan, folder: newFolder(plan.Dir, data, home), state: state, log: log,
 		now: time.Now, freeSpace: realnet.FreeSpace, versions: loadVersions(data.Path), ledger: openLedger(data, plan)}
-	s.catchUp = func(context.Context) {}
+	s.refreshSettings = func(context.Context) {}
 	s.settings = chat.DefaultSettings
 	s.isOffSiteExpected = func() bool { return true }
 	s.recipients, _ = ParseRecipients(plan.recipient) // validated by runPlan
-	s.segments.day = s.loadProgress(segmentsReadKey)
-	s.copiesReadInHour = s.loadProgress(copiesReadKey)
+	s.segments.lastRereadDay = s.loadRereadProgress(segmentsReadKey)
+	s.lastCopyCheckHour = s.loadRereadProgress(copiesReadKey)
 	return s
 }
 
@@ -119,43 +120,43 @@ func (s *scheduler) run(ctx context.Context) {
 }
 
 func (s *scheduler) step(ctx context.Context) {
-	s.directShipper()
-	requests := s.state.requests.accept(ctx, s.catchUp)
+	s.setShipperDestination()
+	requests := s.state.requests.accept(ctx, s.refreshSettings)
 	if requests > 0 {
 		s.nextScanAt = time.Time{}
 	}
 	if requests > 0 && !s.folder.isMetered() { // the backup would replace a missing copy without reporting it
 		s.lastFileCheck.retryAt = time.Time{}
 	}
-	s.acceptComplaint()
+	s.acceptProblemReport()
 	if s.folder.isMetered() {
 		s.scanBucketIfDue(ctx)
 	} else {
 		s.scanFolder(ctx)
 	}
 	s.checkAttachmentsIfDue(ctx)
-	s.pruneLog(ctx)
+	s.pruneSegments(ctx)
 	s.checkRecentSegments(ctx)
 	if ctx.Err() != nil {
 		return
 	}
 	now := s.now()
-	logNeedsBackup := s.logNeedsBackup(now)
+	logNeedsBackup := s.segmentsNeedFullBackup(now)
 	s.publishStatus()
-	last := s.folder.find(s.plan.last)
-	name := s.folder.nameAt(now)
-	isExtra := s.isCurrent(s.latestRegular(now), now)
-	isRepair := s.lastFileCheck.needsRepair || len(s.recentDamage()) > 0 || s.complaint != nil
-	isDue := !isExtra || !s.isCurrent(last, now) || s.owesBackup || logNeedsBackup
+	last := s.folder.find(s.plan.lastBackup)
+	name := s.folder.backupNameAt(now)
+	isExtra := s.isBackupCurrent(s.latestRegularBackup(now), now)
+	isRepair := s.lastFileCheck.needsRepair || len(s.damageToLatestPoint()) > 0 || s.problemReport != nil
+	isDue := !isExtra || !s.isBackupCurrent(last, now) || s.mustRetryRequestedBackup || logNeedsBackup
 	switch {
 	case s.blockedBy != nil:
 		s.state.requests.finish(requests, failedBackup(s.blockedBy))
-	case name == s.plan.last || s.folder.find(name) != nil:
-		// The name is taken until the next second.
+	case name == s.plan.lastBackup || s.folder.find(name) != nil:
+		// Backup names have a resolution of one second, so wait until the name is unused.
 	case requests > 0 || ((isDue || isRepair) && !now.Before(s.retryAt)):
-		err := s.attemptBackup(ctx, attempt{name: name, isExtra: isExtra, isRequested: requests > 0, isRepair: isRepair})
-		s.owesBackup = err != nil && (requests > 0 || s.owesBackup)
-		// If the check of the new backup has found damage, the requests wait for its repair.
+		err := s.attemptBackup(ctx, backupAttempt{name: name, isExtra: isExtra, isRequested: requests > 0, isRepair: isRepair})
+		s.mustRetryRequestedBackup = err != nil && (requests > 0 || s.mustRetryRequestedBackup)
+		// If the check of the new backup has found corruption, the requests stay queued until it is repaired.
 		awaitsRepair := err == nil && s.lastFileCheck.needsRepair && !isRepair
 		if ctx.Err() == nil && !awaitsRepair { // if ctx has ended, the next scheduler serves the requests
 			s.state.requests.finish(requests, s.describeAttempt(err))
@@ -163,37 +164,38 @@ func (s *scheduler) step(ctx context.Context) {
 	}
 }
 
-// attempt describes a backup that is about to be taken.
-type attempt struct {
+// backupAttempt describes a backup that is about to be taken.
+type backupAttempt struct {
 	name        string
-	isExtra     bool // none is due
+	isExtra     bool // taken on request while none was due
 	isRequested bool
 	isRepair    bool // it replaces something that is damaged
 
-	isInspection bool   // see isInspectionDue
-	base         string // see backupfiles.Folder
+	inspectsAttachments bool   // see isInspectionDue
+	baseBackup          string // see backupfiles.Folder
 }
 
 // reverifyBackups makes the next step read all full backups again.
 func (s *scheduler) reverifyBackups() {
 	s.nextScanAt = time.Time{}
-	for _, b := range s.folder.files {
-		b.isSuspect = true
+	for _, b := range s.folder.ownBackups {
+		b.needsReverification = true
 	}
 }
 
-// isCurrent reports whether a backup, which may be nil, is recent and follows the plan.
-func (s *scheduler) isCurrent(b *backupFile, now time.Time) bool {
+// isBackupCurrent reports whether a backup is recent enough and matches the plan. The backup may be nil.
+func (s *scheduler) isBackupCurrent(b *backupFile, now time.Time) bool {
 	return b.isIntact(now) && b.prefix == s.folder.prefix && now.Sub(b.nameTime) < time.Duration(s.plan.Every) &&
 		b.recipients == s.recipients.Fingerprint()
 }
 
-// latestRegular returns the backup from which the next one is timed, or nil. Extra backups don't move the schedule.
-func (s *scheduler) latestRegular(now time.Time) *backupFile {
-	if !s.plan.isExtra(s.plan.last) {
-		return s.folder.find(s.plan.last)
+// latestRegularBackup returns the latest scheduled backup, from which the next one is timed, or nil. On-demand backups
+// don't shift the schedule.
+func (s *scheduler) latestRegularBackup(now time.Time) *backupFile {
+	if !s.plan.isExtra(s.plan.lastBackup) {
+		return s.folder.find(s.plan.lastBackup)
 	}
-	for _, b := range s.folder.files {
+	for _, b := range s.folder.ownBackups {
 		if b.isIntact(now) && !s.plan.isExtra(b.name) && !s.plan.isFutureDated(b) {
 			return b
 		}
@@ -205,14 +207,14 @@ func (s *scheduler) latestRegular(now time.Time) *backupFile {
 // spot check has failed.
 func (s *scheduler) scanBucketIfDue(ctx context.Context) {
 	// A longer wait means that the clock was set back.
-	if wait := s.nextScanAt.Sub(s.now()); wait > 0 && wait <= bucketScanInterval && !s.spotCheckFails(ctx) {
+	if wait := s.nextScanAt.Sub(s.now()); wait > 0 && wait <= bucketScanInterval && !s.spotCheckFindsProblem(ctx) {
 		return
 	}
-	s.spotChecks.at = s.now()
+	s.spotChecks.lastCheckAt = s.now()
 	s.scanFolder(ctx)
 	pause := bucketScanInterval
-	if s.blockedBy != nil || slices.ContainsFunc(s.folder.files, func(b *backupFile) bool {
-		return b.readAt.IsZero() || b.isSuspect
+	if s.blockedBy != nil || slices.ContainsFunc(s.folder.ownBackups, func(b *backupFile) bool {
+		return b.verifiedAt.IsZero() || b.needsReverification
 	}) {
 		pause = bucketRetryInterval
 	}
@@ -236,29 +238,29 @@ func (s *scheduler) scanFolder(ctx context.Context) {
 	s.folder.findLeftovers(ctx, s.recipients != nil)
 	s.sameDisk = localdisk.OnServersDisk(s.plan.Dir, s.data.Path)
 	now := s.now()
-	s.ledger.adopt(s.folder.files, s.plan)
-	if slices.Contains(s.folder.inherited, s.plan.last) { // it still exists, but predates a recover
-		s.plan.last = ""
+	s.ledger.addUnknownBackups(s.folder.ownBackups, s.plan)
+	if slices.Contains(s.folder.inheritedBackups, s.plan.lastBackup) { // it still exists, but predates a recovery
+		s.plan.lastBackup = ""
 	}
 	// Adopt a backup made by an older version, or before --backups off.
-	if b := s.folder.newestGood(now); b != nil && s.plan.last == "" {
-		s.plan.last = b.name
-		s.plan.isLastAdopted = true
+	if b := s.folder.newestGood(now); b != nil && s.plan.lastBackup == "" {
+		s.plan.lastBackup = b.name
+		s.plan.isLastBackupAdopted = true
 	}
 	mount := localdisk.MountPoint(s.plan.Dir)
 	var blocked error
-	if why := s.folder.find(s.plan.last).fileProblem(now); why == "" {
+	if why := s.folder.find(s.plan.lastBackup).fileProblem(now); why == "" {
 		s.plan.lastMountPoint = mount
-		s.plan.lastIndex = cmp.Or(s.folder.find(s.plan.last).head.Index, s.plan.lastIndex)
+		s.plan.lastBackupIndex = cmp.Or(s.folder.find(s.plan.lastBackup).head.Index, s.plan.lastBackupIndex)
 		if s.latestProblem != "" { // the lost backup has reappeared
 			s.latestProblem = ""
 			s.lastErr = nil
 		}
 	} else {
 		blocked = s.checkFolderUsable(listed, mount)
-		if s.plan.last != "" && s.latestProblem == "" {
+		if s.plan.lastBackup != "" && s.latestProblem == "" {
 			s.latestProblem = why
-			s.log.Warn("the latest backup is missing or corrupt", "file", s.folder.Path(s.plan.last), "why", why)
+			s.log.Warn("the latest backup is missing or corrupt", "file", s.folder.Path(s.plan.lastBackup), "why", why)
 		}
 	}
 	s.setBlocked(blocked)
@@ -279,14 +281,15 @@ func (s *scheduler) setBlocked(why error) {
 // change a file's modification time. That is skipped for buckets, which do their own scrubbing.
 func (s *scheduler) verifyDueBackups(ctx context.Context) {
 	var total, read int64
-	for _, b := range s.folder.files {
+	for _, b := range s.folder.ownBackups {
 		total += max(b.info.Size, rereadRate)
 	}
 	period := min(time.Duration(total/rereadRate)*time.Second, 24*time.Hour)
-	for _, b := range s.folder.files {
+	for _, b := range s.folder.ownBackups {
 		now := s.now()
-		if due := b.readAt.IsZero() || b.isSuspect || (!s.folder.isMetered() && now.Sub(b.readAt) > period); due &&
-			(read < maxBytesPerScan || b.name == s.plan.last) {
+		if due := b.verifiedAt.IsZero() || b.needsReverification ||
+			(!s.folder.isMetered() && now.Sub(b.verifiedAt) > period); due &&
+			(read < maxBytesPerScan || b.name == s.plan.lastBackup) {
 			done := s.warnIfSlow(b.info.Size, "reading "+s.folder.Path(b.name)+" did not finish")
 			s.folder.verify(ctx, b, now)
 			done()
@@ -322,7 +325,7 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 			}
 		}
 	}
-	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.last != "" {
+	if _, err := os.Stat(filepath.Dir(dir)); err != nil && s.plan.lastBackup != "" {
 		return fmt.Errorf(
 			"the backup folder %s and its parent no longer exist. Mount their disk, or create the folder again:  mkdir -p %s",
 			dir, s.data.Quote(dir),
@@ -333,31 +336,31 @@ func (s *scheduler) checkFolderUsable(listed error, mount string) error {
 
 // attemptBackup creates a backup, verifies it under its final name and only then prunes old backups. It returns
 // an error if there is no new backup.
-func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
+func (s *scheduler) attemptBackup(ctx context.Context, a backupAttempt) error {
 	name := a.name
 	began := time.Now() // the monotonic clock, which s.now need not have
-	replaces := s.plan.last != "" && !s.folder.find(s.plan.last).isIntact(s.now())
+	replaces := s.plan.lastBackup != "" && !s.folder.find(s.plan.lastBackup).isIntact(s.now())
 	s.rereadRecentSegments(ctx)
-	a.isInspection = s.isInspectionDue(a.isExtra)
-	if !a.isInspection && !a.isRequested && !a.isRepair && !replaces {
-		a.base = s.plan.last
+	a.inspectsAttachments = s.isInspectionDue(a.isExtra)
+	if !a.inspectsAttachments && !a.isRequested && !a.isRepair && !replaces {
+		a.baseBackup = s.plan.lastBackup
 	}
-	s.plan.extra = s.folder.extraNames(s.plan, name, a.isExtra)
+	s.plan.extraBackups = s.folder.extraBackupNames(s.plan, name, a.isExtra)
 	s.savePlan() // after a crash, an extra backup must not count as a regular one
 	done := s.warnIfSlow(3*localdisk.DirSize(filepath.Join(s.data.Path, "store"))+localdisk.DirSize(filepath.Join(s.data.Path, "files")),
 		"the backup to "+s.plan.Dir+" did not finish")
 	err := s.checkFreeSpace()
 	if err == nil {
-		s.announceOffSite(ctx)
-		err = s.create(ctx, BackupSpec{Path: s.folder.Path(name), Base: a.base, Recipients: s.recipients})
+		s.enableOffSiteSetting(ctx)
+		err = s.createBackup(ctx, BackupSpec{Path: s.folder.Path(name), Base: a.baseBackup, Recipients: s.recipients})
 	}
 	if err == nil {
 		err = s.verifyNewBackup(ctx, name)
 	}
 	done()
-	if lacksMajority(err) { // it also means that the keys have just changed, which ends this plan and is no failure
+	if lacksMajority(err) { // also returned if the keys have just changed, which is no failure
 		brief, cancel := context.WithTimeout(ctx, time.Second)
-		s.catchUp(brief)
+		s.refreshSettings(brief)
 		cancel()
 	}
 	if ctx.Err() != nil {
@@ -381,19 +384,19 @@ func (s *scheduler) attemptBackup(ctx context.Context, a attempt) error {
 		s.retryAt = time.Time{}
 	}
 	defer s.warnIfSlow(0, s.plan.Dir+" did not respond")()
-	s.plan.last = name
-	s.plan.isLastAdopted = false
-	s.plan.lastIndex = s.folder.find(name).head.Index
+	s.plan.lastBackup = name
+	s.plan.isLastBackupAdopted = false
+	s.plan.lastBackupIndex = s.folder.find(name).head.Index
 	s.plan.lastMountPoint = localdisk.MountPoint(s.plan.Dir)
 	s.lastErr = nil
-	s.plan.futureDated = s.folder.futureDatedNames(s.plan)
-	s.ledger.addNew(s.folder.find(name), s.plan, began.Sub(cmp.Or(s.state.lastBegan, began)))
-	s.state.lastBegan = began
+	s.plan.futureDatedBackups = s.folder.futureDatedNames(s.plan)
+	s.ledger.addNewBackup(s.folder.find(name), s.plan, began.Sub(cmp.Or(s.state.lastBackupBegan, began)))
+	s.state.lastBackupBegan = began
 	s.savePlan() // persist the new name before pruning the previous backup
-	s.directShipper()
-	s.cleanUp(ctx, a)
-	s.closeComplaint()
-	s.logNeedsBackup(s.now())
+	s.setShipperDestination()
+	s.pruneAfterBackup(ctx, a)
+	s.closeProblemReport()
+	s.segmentsNeedFullBackup(s.now())
 	s.publishStatus()
 	s.log.Info("backup created and verified", "file", s.folder.Path(name))
 	return nil
@@ -445,18 +448,18 @@ func (s *scheduler) warnIfSlow(bytes int64, what string) (done func()) {
 	limit := diskTimeoutBase + time.Duration(bytes/minDiskRate)*time.Second
 	warning := fmt.Sprintf("%s within %v: check the disk and the machine's load", what, limit)
 	wait := &diskWait{until: s.now().Add(limit), warning: warning}
-	s.state.waiting.Store(wait)
+	s.state.diskWait.Store(wait)
 	late := time.AfterFunc(limit, func() { s.log.Warn(wait.warning) })
 	return func() {
 		late.Stop()
-		s.state.waiting.CompareAndSwap(wait, nil)
+		s.state.diskWait.CompareAndSwap(wait, nil)
 	}
 }
 
-// newFolderFails reports whether the folder was first specified at this start and can't accept a backup, which suggests
-// a typo.
-func (s *scheduler) newFolderFails() bool {
-	isNewFolder := s.plan.fromFlags.dir != "" && s.plan.fromFlags.dir != s.plan.formerDir && s.plan.last == ""
+// isNewFolderUnusable reports whether the folder was first specified at this start and can't accept a backup, which
+// suggests a typo.
+func (s *scheduler) isNewFolderUnusable() bool {
+	isNewFolder := s.plan.fromFlags.dir != "" && s.plan.fromFlags.dir != s.plan.formerDir && s.plan.lastBackup == ""
 	return isNewFolder && (s.blockedBy != nil || (s.lastErr != nil && !lacksMajority(s.lastErr)))
 }
 
@@ -464,7 +467,7 @@ func (s *scheduler) newFolderFails() bool {
 func (s *scheduler) savePlan() {
 	s.ledgerErr = s.ledger.save(s.data.Path)
 	plan := s.plan
-	if s.newFolderFails() {
+	if s.isNewFolderUnusable() {
 		plan.fromFlags.dir = plan.formerDir
 	}
 	if plan == s.savedPlan {

@@ -57,7 +57,7 @@ func (n *nights) start(data string, flags remembered.Settings) {
 	n.must(err)
 	n.scheduler = newScheduler(dir, n.home, plan, &backupState{}, slog.New(slog.NewTextHandler(&n.said, nil)))
 	n.now = func() time.Time { return n.clock }
-	n.create = func(_ context.Context, o BackupSpec) error {
+	n.createBackup = func(_ context.Context, o BackupSpec) error {
 		n.tries++
 		if n.fails == nil {
 			n.write(o.Path, n.home, n.clock, 10)
@@ -82,7 +82,7 @@ func (n *nights) write(file string, h *serverdir.Home, at time.Time, index raft.
 
 // put writes a backup as another server's schedule does.
 func (n *nights) put(h *serverdir.Home, at time.Time, index raft.Index) string {
-	file := filepath.Join(n.dir, newFolder(n.dir, n.data, h).nameAt(at))
+	file := filepath.Join(n.dir, newFolder(n.dir, n.data, h).backupNameAt(at))
 	n.write(file, h, at, index)
 	return file
 }
@@ -94,7 +94,7 @@ func (n *nights) pass(times ...time.Duration) {
 	}
 }
 
-func (n *nights) latest() string { return n.folder.Path(n.plan.last) }
+func (n *nights) latest() string { return n.folder.Path(n.plan.lastBackup) }
 
 func (n *nights) files() []string {
 	files, _ := filepath.Glob(filepath.Join(n.dir, "parley-*"))
@@ -302,8 +302,8 @@ func TestVanishingBackupsAreReplacedLessOften(t *testing.T) {
 func TestHungBackupShowsInStatus(t *testing.T) {
 	t.Parallel()
 	n := newNights(t)
-	write := n.create
-	n.create = func(ctx context.Context, o BackupSpec) error {
+	write := n.createBackup
+	n.createBackup = func(ctx context.Context, o BackupSpec) error {
 		n.shows(day, "", "")
 		n.clock = n.clock.Add(time.Minute)
 		n.shows(day+time.Minute, "did not finish within 10s: check the disk and the machine's load", "")

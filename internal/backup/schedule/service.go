@@ -5,7 +5,7 @@
 //	scheduler.go requests.go status.go   the loop that follows a plan, backups on request, and what it reports
 //	folder.go names.go order.go          the full backups in a location
 //	attachments.go continuous.go         their attachments, and the segments of continuous backup
-//	segment_checks.go complaint.go       finding damage in those segments, and what commands have found
+//	segment_checks.go problem_report.go  finding damage in those segments, and what commands have found
 //	ledger.go losses.go spot_check.go    what the server has written, and noticing that some of it is gone
 //	prune.go former.go leftovers.go      what expires, and what only an operator deletes
 //	provisional.go resume.go             keeping test restores and copies out of the live cluster's location
@@ -37,9 +37,9 @@ type Service struct {
 	backupState
 	isProvisional func(context.Context) bool
 	offSite       offSiteState
-	leftovers     atomic.Pointer[[]string] // status notes about backups in former folders
+	leftoverNotes atomic.Pointer[[]string] // status notes about backups in former folders
 
-	lastFormerScan formerScan // only watchFormerFolders uses it
+	lastFormerScan formerFolderScan // only watchFormerFolders uses it
 }
 
 // Config describes the server that a Service works for.
@@ -47,13 +47,15 @@ type Config struct {
 	Data DataDir
 	// Flags has the values of --backups, --backup-every and --backup-keep that were passed.
 	Flags remembered.Settings
-	// Create writes a full backup, and restores it as a test. It returns a NoMajorityError if that is the cause.
+	// Create writes a full backup and verifies it with a test restore. It returns a NoMajorityError if the server can't
+	// reach a majority.
 	Create func(context.Context, BackupSpec) error
 	// Sources implements backuplog.Config.Sources.
 	Sources func(bucket string) (from backupfiles.Sources, done func())
 }
 
-// DataDir is a server's data directory, with what depends on how the server is installed.
+// DataDir is a server's data directory, with the defaults and command syntax that depend on how the server is
+// installed.
 type DataDir struct {
 	Path          string
 	DefaultFolder string // the absolute path of the backups of a server without another location
@@ -82,7 +84,7 @@ func New(cfg Config) *Service {
 	return &Service{
 		cfg:            cfg,
 		isProvisional:  func(ctx context.Context) bool { return IsProvisional(ctx, cfg.Data.Path) },
-		lastFormerScan: formerScan{tried: map[string]expiryAttempt{}},
+		lastFormerScan: formerFolderScan{expiryAttempts: map[string]expiryAttempt{}},
 	}
 }
 
@@ -110,11 +112,11 @@ func (s *Service) Run(ctx context.Context, server *realnet.Server, log *slog.Log
 			remembered.Settings{RecipientKey: server.BackupRecipient(), LocationKey: server.BackupLocation()})
 	}
 	for ctx.Err() == nil {
-		cluster := s.holdLocation(ctx, wanted())
+		cluster := s.withholdClusterLocation(ctx, wanted())
 		planned, end := context.WithCancel(ctx)
 		var following sync.WaitGroup
 		endIfChanged := func() {
-			if !maps.Equal(cluster, s.holdLocation(ctx, wanted())) {
+			if !maps.Equal(cluster, s.withholdClusterLocation(ctx, wanted())) {
 				end()
 			}
 		}
@@ -144,23 +146,24 @@ func (s *Service) runPlan(
 	plan, err := LoadPlan(data, changes)
 	home, unknown := serverdir.LoadHome(data.Path)
 	_, badKey := ParseRecipients(plan.recipient)
-	err = errors.Join(err, unknown, badKey, s.checkCopy(plan))
+	err = errors.Join(err, unknown, badKey, s.checkCopiedDataDir(plan))
 	if err == nil {
-		if allowed := openLedger(data, plan).UnencryptedBucket; plan.needsKey() && plan.Dir != allowed {
+		if allowed := openLedger(data, plan).UnencryptedBucket; plan.needsEncryptionChoice() && plan.Dir != allowed {
 			catchUp(ctx) // a joining server doesn't know the key yet
-			err = fmt.Errorf("no backups are sent to %s, because they would not be encrypted. %s", plan.Dir, plan.keyRemedy(data))
+			err = fmt.Errorf("no backups are sent to %s, because they would not be encrypted. %s", plan.Dir,
+				plan.encryptionChoiceRemedy(data))
 		}
 	}
 	if ctx.Err() != nil {
 		return
 	}
-	if before.last != "" && before.Dir != "" && before.Dir != plan.Dir {
+	if before.lastBackup != "" && before.Dir != "" && before.Dir != plan.Dir {
 		if err := saveFormerFolder(data, before.Dir); err != nil {
 			log.Error("cannot record the former backup location, so its backups will not expire", "folder", before.Dir, "err", err)
 		}
 	}
 	if before.Dir != plan.Dir {
-		if err := forgetAnnouncements(data.Path); err != nil {
+		if err := forgetExpiryAnnouncements(data.Path); err != nil {
 			log.Error("cannot save when the backups in former locations expire", "err", err)
 		}
 	}
@@ -175,25 +178,25 @@ func (s *Service) runPlan(
 	switch {
 	case err != nil:
 		log.Error("cannot take backups", "err", err)
-		s.report.Store(&backupReport{every: plan.Every, problems: []string{err.Error()}})
+		s.report.Store(&backupReport{interval: plan.Every, problems: []string{err.Error()}})
 		s.requests.rejectAll(ctx, catchUp, &wire.BackupResult{Error: err.Error()})
 	case plan.Dir == "":
-		log.Info("backups are off: " + plan.origin())
+		log.Info("backups are off: " + plan.describeSource())
 		s.report.Store(nil)
 		var expiring sync.WaitGroup
 		defer expiring.Wait()
 		expiring.Go(func() { expireWithoutBackups(ctx, data.Path, plan, log) })
 		s.requests.rejectAll(ctx, catchUp, &wire.BackupResult{Error: "backups are off", NoLocation: true})
 	default:
-		log.Info("backups are scheduled: "+plan.origin(), "folder", plan.Dir, "every",
+		log.Info("backups are scheduled: "+plan.describeSource(), "folder", plan.Dir, "every",
 			plan.Every.String(), "keep", plan.Keep)
 		scheduler := newScheduler(data, home, plan, &s.backupState, log)
-		scheduler.create = s.cfg.Create
+		scheduler.createBackup = s.cfg.Create
 		scheduler.settings = server.Settings
 		scheduler.isOffSiteExpected = server.ExpectsOffSiteBackup
-		scheduler.catchUp = catchUp
+		scheduler.refreshSettings = catchUp
 		// A joining server starts with the cluster's initial settings, so catch up before the first backup.
-		if plan.fromFlags.dir == "" && plan.last == "" {
+		if plan.fromFlags.dir == "" && plan.lastBackup == "" {
 			scheduler.publishStatus()
 			catchUp(ctx)
 			if ctx.Err() != nil {

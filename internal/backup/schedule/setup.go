@@ -29,7 +29,7 @@ func SetupCommands(location, recipient string) []chat.Set {
 		{Name: chat.ContinuousBackupName, Value: "on"}}
 }
 
-// DailyBackups is the command that completes SetupCommands in a cluster without a schedule.
+// DailyBackups is the command that sets a daily schedule. It follows SetupCommands in a cluster that has no schedule.
 var DailyBackups = chat.Set{Name: "backup-every", Value: "1d"}
 
 // RequestSetup makes a new server apply SetupCommands at its first start.
@@ -48,9 +48,9 @@ func (s *Service) finishSetup(ctx context.Context, server *realnet.Server, log *
 	if server.Settings().BackupEverySec == 0 {
 		commands = append(commands, DailyBackups)
 	}
-	s.report.Store(&backupReport{every: DefaultPlan.Every})
+	s.report.Store(&backupReport{interval: DefaultPlan.Every})
 	for ctx.Err() == nil {
-		err := operateAll(ctx, data, commands)
+		err := applySettings(ctx, data, commands)
 		if err == nil {
 			err = RequestSetup(data, "", "")
 		}
@@ -58,7 +58,7 @@ func (s *Service) finishSetup(ctx context.Context, server *realnet.Server, log *
 			log.Info("backups are set up", "location", request[initialLocationKey])
 			return
 		}
-		s.report.Store(&backupReport{every: DefaultPlan.Every,
+		s.report.Store(&backupReport{interval: DefaultPlan.Every,
 			problems: []string{"backups are not set up yet: " + err.Error()}})
 		select {
 		case <-time.After(time.Second):
@@ -67,7 +67,7 @@ func (s *Service) finishSetup(ctx context.Context, server *realnet.Server, log *
 	}
 }
 
-func operateAll(ctx context.Context, data string, commands []chat.Set) error {
+func applySettings(ctx context.Context, data string, commands []chat.Set) error {
 	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
 	defer cancel()
 	for _, set := range commands {

@@ -19,30 +19,31 @@ const (
 	spotCheckTimeout  = 10 * time.Second
 )
 
-// spotChecks is the state of those requests.
+// spotChecks is the state of the requests that check whether single backups still exist in a bucket.
 type spotChecks struct {
-	at          time.Time // of the last one, or of the last listing
-	wantsOldest bool      // the next one is for the oldest backup
+	lastCheckAt  time.Time // time of the last spot check or listing
+	isOldestNext bool      // the next spot check is for the oldest backup
 }
 
-// spotCheckFails makes the next request if it is due, and reports whether the bucket must be listed.
-func (s *scheduler) spotCheckFails(ctx context.Context) bool {
+// spotCheckFindsProblem checks that one backup still exists, if a check is due. It reports whether the bucket must be
+// listed because the response was unexpected.
+func (s *scheduler) spotCheckFindsProblem(ctx context.Context) bool {
 	store, canAsk := s.folder.store.(objstore.Sizer)
-	head, _ := s.logHead()
-	isDue := s.now().Sub(s.spotChecks.at).Abs() >= spotCheckInterval
+	head, _ := s.lastUploadedHead()
+	isDue := s.now().Sub(s.spotChecks.lastCheckAt).Abs() >= spotCheckInterval
 	if !canAsk || head.Series == "" || !isDue || s.blockedBy != nil {
 		return false
 	}
-	b := s.folder.find(s.plan.last)
-	if s.spotChecks.wantsOldest {
-		for _, older := range slices.Backward(s.folder.files) {
+	b := s.folder.find(s.plan.lastBackup)
+	if s.spotChecks.isOldestNext {
+		for _, older := range slices.Backward(s.folder.ownBackups) {
 			if s.folder.hasComparableIndex(older) {
 				b = older
 				break
 			}
 		}
 	}
-	s.spotChecks = spotChecks{s.now(), !s.spotChecks.wantsOldest}
+	s.spotChecks = spotChecks{s.now(), !s.spotChecks.isOldestNext}
 	if !b.isIntact(s.now()) {
 		return false
 	}
@@ -50,7 +51,7 @@ func (s *scheduler) spotCheckFails(ctx context.Context) bool {
 	defer cancel()
 	size, err := store.Size(ctx, b.name)
 	if failure, is := errors.AsType[*objstore.ServiceError](err); (is && failure.IsTemporary) || ctx.Err() != nil {
-		return false // an outage shows in the uploads
+		return false // the failing uploads already report an outage
 	}
 	return err != nil || size != b.info.Size
 }

@@ -20,29 +20,29 @@ import (
 // backupState publishes the scheduler's state for parleyd status and metrics. Reading it never blocks on a disk.
 // It outlives the scheduler, which is replaced whenever the backup settings change.
 type backupState struct {
-	report  atomic.Pointer[backupReport] // nil if there is no schedule
-	waiting atomic.Pointer[diskWait]     // nil unless the scheduler is waiting for the disk
+	report   atomic.Pointer[backupReport] // nil if there is no schedule
+	diskWait atomic.Pointer[diskWait]     // nil unless the scheduler is waiting for the disk
 
 	requests backupRequests
 	shipper  atomic.Pointer[backuplog.Shipper] // nil if the server takes no backups
 
-	// lastBegan is when this process began its latest good backup, or zero. Only the current scheduler uses it.
-	lastBegan time.Time
+	// lastBackupBegan is when this process began its latest good backup, or zero. Only the current scheduler uses it.
+	lastBackupBegan time.Time
 }
 
 type backupReport struct {
-	every       trust.Lifetime
-	newest      time.Time // time of the newest good backup; zero if there is none
-	dir         string
-	goodRegular int // how many good regular backups are there
-	// lostSince is the time after which damage prevents a restore, or zero.
-	lostSince time.Time
+	interval           trust.Lifetime
+	newestBackupAt     time.Time // time of the newest good backup; zero if there is none
+	dir                string
+	goodRegularBackups int // number of good scheduled backups
+	// unrestorableSince is the time after which no point can be restored because of damage, or zero.
+	unrestorableSince time.Time
 	// location is one of the health.Backups… constants, or empty if the folder has not been examined yet.
 	location string
 	// problems make parleyd status exit with 1, and set the parley_backup_failed metric.
-	problems []string
-	losses   string   // a problem that must come last: see health.BackupsLost
-	notes    []string // informational only
+	problems    []string
+	lossProblem string   // the problem about lost backups, listed last; see health.BackupsLost
+	notes       []string // informational only
 }
 
 // diskWait is a disk operation in progress, which is reported as a problem if it doesn't finish in time.
@@ -60,32 +60,32 @@ func (s *backupState) statusAt(now time.Time) *wire.BackupStatus {
 		return nil
 	}
 	problems := r.problems
-	if !r.lostSince.IsZero() {
+	if !r.unrestorableSince.IsZero() {
 		problems = append([]string{fmt.Sprintf("a restore would lose the changes of the last %v",
-			now.Sub(r.lostSince).Round(time.Second))}, problems...)
+			now.Sub(r.unrestorableSince).Round(time.Second))}, problems...)
 	}
-	if w := s.waiting.Load(); w != nil && now.After(w.until) {
+	if w := s.diskWait.Load(); w != nil && now.After(w.until) {
 		problems = append([]string{w.warning}, problems...)
 	}
 	var continuous *wire.ContinuousBackupStatus
 	if shipper := s.shipper.Load(); shipper != nil {
 		if status, isOn := shipper.Status(now); isOn {
 			problems = slices.Concat(problems, shippingProblems(status))
-			if !r.lostSince.IsZero() {
-				status.Lag = max(status.Lag, now.Sub(r.lostSince))
+			if !r.unrestorableSince.IsZero() {
+				status.Lag = max(status.Lag, now.Sub(r.unrestorableSince))
 			}
 			continuous = &wire.ContinuousBackupStatus{LagMs: status.Lag.Milliseconds(), Restorable: status.IsProtected,
 				Index: status.Index, SpoolBytes: status.SpoolBytes, WaitingFiles: status.WaitingFiles,
 				FileLagMs: status.FileLag.Milliseconds(), MissingFiles: status.MissingFiles}
 		}
 	}
-	if r.losses != "" {
-		problems = slices.Concat(problems, []string{r.losses})
+	if r.lossProblem != "" {
+		problems = slices.Concat(problems, []string{r.lossProblem})
 	}
-	b := &wire.BackupStatus{EveryMs: time.Duration(r.every).Milliseconds(), AgeMs: -1, Location: r.location,
+	b := &wire.BackupStatus{EveryMs: time.Duration(r.interval).Milliseconds(), AgeMs: -1, Location: r.location,
 		Error: textformat.OneLine(strings.Join(problems, "; ")), Continuous: continuous}
-	if !r.newest.IsZero() {
-		b.AgeMs = max(0, now.Sub(r.newest).Milliseconds())
+	if !r.newestBackupAt.IsZero() {
+		b.AgeMs = max(0, now.Sub(r.newestBackupAt).Milliseconds())
 	}
 	for _, note := range r.notes {
 		b.Notes = append(b.Notes, textformat.OneLine(note))
@@ -111,22 +111,22 @@ func (s *scheduler) location() string {
 // publishStatus persists the backup plan and publishes the backup status.
 func (s *scheduler) publishStatus() {
 	s.findLostSegments()
-	s.ledger.dropAcknowledged(s.data.Path)
+	s.ledger.dropAcknowledgedLosses(s.data.Path)
 	s.savePlan()
 	now := s.now()
-	r := &backupReport{every: s.plan.Every, location: s.location(), notes: s.folder.statusNotes(now)}
-	last := s.folder.find(s.plan.last)
+	r := &backupReport{interval: s.plan.Every, location: s.location(), notes: s.folder.statusNotes(now)}
+	last := s.folder.find(s.plan.lastBackup)
 	if last.isGood(now) && last.prefix == s.folder.prefix {
-		r.newest = last.nameTime
+		r.newestBackupAt = last.nameTime
 	} else if b := s.folder.newestGood(now); b != nil {
-		r.newest = b.nameTime
+		r.newestBackupAt = b.nameTime
 	}
 	if err := cmp.Or(s.blockedBy, s.lastErr); err != nil {
 		if errors.Is(err, bucket.ErrNoCredentials) && s.plan.IsClusterLocation() {
 			err = fmt.Errorf("%w, or run:  %s", err, s.data.Command("parleyd backup setup"))
 		}
 		r.problems = append(r.problems, err.Error())
-		if s.newFolderFails() {
+		if s.isNewFolderUnusable() {
 			r.notes = append(r.notes,
 				"--backups "+s.data.Quote(s.plan.Dir)+" will be remembered after the first successful backup")
 		} else if s.plan.fromFlags.dir != "" {
@@ -135,7 +135,7 @@ func (s *scheduler) publishStatus() {
 		}
 	}
 	if s.latestProblem != "" && !last.isIntact(now) {
-		r.problems = append(r.problems, s.folder.Path(s.plan.last)+" cannot be used: "+s.latestProblem)
+		r.problems = append(r.problems, s.folder.Path(s.plan.lastBackup)+" cannot be used: "+s.latestProblem)
 	}
 	// This also happens after a server is replaced or restored, because both forget --backups.
 	if s.sameDisk && s.plan.FlagDir() == "" {
@@ -143,9 +143,9 @@ func (s *scheduler) publishStatus() {
 	} else if s.sameDisk {
 		r.notes = append(r.notes,
 			"stored on the same disk as the data. Pass --backups to use another disk or a bucket")
-	} else if s.plan.needsKey() {
+	} else if s.plan.needsEncryptionChoice() {
 		r.problems = append(r.problems, "they are not encrypted, so anyone with access to the bucket can read all messages. "+
-			s.plan.keyRemedy(s.data))
+			s.plan.encryptionChoiceRemedy(s.data))
 	} else if s.folder.directory() == "" && s.recipients == nil {
 		r.notes = append(r.notes,
 			"not encrypted, so anyone with access to the bucket can read all messages. To encrypt them, run parleyd backup setup")
@@ -153,24 +153,24 @@ func (s *scheduler) publishStatus() {
 	if s.lastFileCheck.problem != "" {
 		r.problems = append(r.problems, s.lastFileCheck.problem)
 	}
-	if err := cmp.Or(s.lastLogCheck.err, s.segments.err); err != nil {
+	if err := cmp.Or(s.lastSegmentSurvey.err, s.segments.err); err != nil {
 		r.problems = append(r.problems, "cannot check or prune the segments of continuous backup: "+err.Error())
 	}
-	s.reportSegments(r)
-	if s.complaint != nil {
-		r.problems = append(r.problems, s.complaint.problem())
+	s.reportDamagedSegments(r)
+	if s.problemReport != nil {
+		r.problems = append(r.problems, s.problemReport.problem())
 	}
-	if s.sweepNote != "" {
-		r.notes = append(r.notes, s.sweepNote)
+	if s.keptCopiesReason != "" {
+		r.notes = append(r.notes, s.keptCopiesReason)
 	}
 	if err := cmp.Or(s.saveErr, s.ledgerErr); err != nil {
 		r.problems = append(r.problems, "cannot save the backup schedule: "+err.Error())
 	}
-	r.losses = s.describeLosses()
+	r.lossProblem = s.describeLosses()
 	r.dir = s.plan.Dir
-	for _, b := range s.folder.files {
+	for _, b := range s.folder.ownBackups {
 		if b.prefix == s.folder.prefix && b.isGood(now) && !s.plan.isExtra(b.name) {
-			r.goodRegular++
+			r.goodRegularBackups++
 		}
 	}
 	s.state.report.Store(r)

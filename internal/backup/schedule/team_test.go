@@ -89,13 +89,13 @@ func (m *team) start(path string, isContinuous bool) {
 	m.scheduler = newScheduler(data, homeOf(1, 1), plan, &backupState{}, log)
 	m.folder.store = m.store
 	m.freeSpace = func(string) (int64, bool) { return 0, false }
-	m.create = m.backUp
+	m.createBackup = m.backUp
 	if !isContinuous {
 		return
 	}
 	m.tap = &fakeTap{logtap.New(), make(chan *logtap.Batch, 16)}
 	m.tap.batches <- &logtap.Batch{Kind: logtap.SeriesStart, After: m.last}
-	shipper := backuplog.Open(backuplog.Config{Disk: m.disk, DataDir: "/srv/data", Server: m.folder.logServer(), Tap: m.tap,
+	shipper := backuplog.Open(backuplog.Config{Disk: m.disk, DataDir: "/srv/data", Server: m.folder.shipperID(), Tap: m.tap,
 		Log: log, Sources: func(string) (backupfiles.Sources, func()) { return everyFile, func() {} }})
 	m.state.shipper.Store(shipper)
 	ctx, cancel := context.WithCancel(m.t.Context())

@@ -100,11 +100,11 @@ type Output struct {
 
 // Machine is the state machine of one founder whose volume contains no server. It can be copied and compared.
 type Machine struct {
-	cfg    Config
-	state  State
-	seen   [maxFounders]Volume // the volumes reported in the last Discover round
-	round  Round               // the round that is waiting for responses, or 0
-	nextAt time.Duration
+	cfg               Config
+	state             State
+	discoveredVolumes [maxFounders]Volume // the volumes reported in the last Discover round
+	round             Round               // the round that is waiting for responses, or 0
+	nextAt            time.Duration
 }
 
 // New returns the machine for a volume's last saved state.
@@ -137,7 +137,7 @@ func (m *Machine) Step(now time.Duration, in Input, out *Output) {
 	case Request:
 		m.handleRequest(in, out)
 	case Saved:
-		out.Response = m.answer()
+		out.Response = m.currentResponse()
 	}
 }
 
@@ -170,12 +170,12 @@ func (m *Machine) endRound(answers Responses, out *Output) {
 	case m.cfg.Place != 0:
 	case round == Discover && !slices.ContainsFunc(answers, m.blocksBootstrap):
 		for i, a := range answers {
-			m.seen[i+1] = a.Volume
+			m.discoveredVolumes[i+1] = a.Volume
 		}
-		m.sendRound(Promise, m.seen, out)
+		m.sendRound(Promise, m.discoveredVolumes, out)
 	case round == Promise && m.allPromised(answers):
 		m.state.Cluster = m.cfg.Cluster
-		m.state.Volumes = m.seen
+		m.state.Volumes = m.discoveredVolumes
 		out.Save = new(m.state)
 	case round == Create && m.allHaveCluster(answers):
 		out.Create = m.state.Cluster
@@ -189,7 +189,7 @@ func (m *Machine) blocksBootstrap(a Response) bool {
 
 func (m *Machine) allPromised(answers Responses) bool {
 	for i, a := range answers {
-		if a.Volume != m.seen[i+1] || a.Promised != m.state.Volume {
+		if a.Volume != m.discoveredVolumes[i+1] || a.Promised != m.state.Volume {
 			return false
 		}
 	}
@@ -219,10 +219,10 @@ func (m *Machine) handleRequest(r Request, out *Output) {
 	case meant && r.Round == Create && r.From == m.state.Promised:
 		out.Create = r.Cluster
 	default:
-		out.Response = m.answer()
+		out.Response = m.currentResponse()
 	}
 }
 
-func (m *Machine) answer() Response {
+func (m *Machine) currentResponse() Response {
 	return Response{Volume: m.state.Volume, Promised: m.state.Promised}
 }

@@ -37,7 +37,7 @@ func AdmitsAnyone(s chat.Settings) bool {
 	return !s.InviteOnly && !s.ClosedRegistration && !s.RequireProvider
 }
 
-// The settings that have a value which applies on a network only if someone has chosen it.
+// For these settings, an unsafe value applies on a network only if an operator has chosen it explicitly.
 const (
 	Registration = "registration"
 	Backups      = "backup-every"
@@ -59,8 +59,8 @@ func TeamSettings() []chat.Set {
 	}
 }
 
-// SafeDefault explains what a server does because nobody has chosen the value of a setting, and names the commands that
-// choose one.
+// SafeDefault explains the safe value that a server uses for a setting that nobody has chosen, and names the commands
+// that set it.
 func SafeDefault(setting string) string {
 	if setting == Registration {
 		return "people on other machines need an invite to sign up, because nobody has chosen open registration. " +

@@ -20,23 +20,23 @@ import (
 
 // Tap is a queue of batches. The event loop calls Observe, and any goroutine may call the other methods.
 type Tap struct {
-	full       chan struct{} // see BatchReady
-	sealed     atomic.Uint64 // see MarkSpooled
-	bucket     atomic.Value  // see Bucket
-	hasBacklog atomic.Bool   // see HasBacklog
+	batchReady   chan struct{} // see BatchReady
+	spooledIndex atomic.Uint64 // see MarkSpooled
+	bucket       atomic.Value  // see Bucket
+	hasBacklog   atomic.Bool   // see HasBacklog
 
 	mu    sync.Mutex
 	queue []*Batch // at most maxBatches with entries; only the last one grows
 
 	// The remaining fields belong to the event loop.
-	phase        phase
-	resumeAt     Link       // while starting: the end of the spool, if its index is not 0
-	waitingSince time.Time  // while starting: since when a leader has been known although resumeAt was not applied
-	start, last  raft.Mark  // while capturing: the entry before the series, and the last one queued
-	backlogEnd   raft.Index // the last entry that was in the log at the start; 0 until that is known
-	durable      raft.Index
-	lastFile     chat.FileID   // the newest attachment seen
-	reserved     []chat.FileID // attachments that are not stored yet
+	phase         phase
+	resumeAt      Link       // while starting: the end of the spool, if its index is not 0
+	waitingSince  time.Time  // while starting: since when a leader has been known although resumeAt was not applied
+	start, last   raft.Mark  // while capturing: the entry before the series, and the last one queued
+	backlogEnd    raft.Index // the last entry that was in the log at the start; 0 until that is known
+	durable       raft.Index
+	lastFile      chat.FileID   // the newest attachment seen
+	reservedFiles []chat.FileID // attachments that are not stored yet
 }
 
 type phase uint8
@@ -94,8 +94,8 @@ type File struct {
 	Size  int64
 }
 
-// Link identifies a log entry together with its whole history. It contains only a hash of the entry's chain value,
-// because that value would allow guessing the text of the next entry.
+// Link identifies a log entry by its index and a hash of the log up to that entry. It holds only a hash of the entry's
+// chain value, because the value itself would allow guessing the text of the next entry.
 type Link struct {
 	Index uint64
 	Hash  [8]byte
@@ -121,7 +121,7 @@ const (
 )
 
 // New returns a tap that has not captured anything.
-func New() *Tap { return &Tap{full: make(chan struct{}, 1)} }
+func New() *Tap { return &Tap{batchReady: make(chan struct{}, 1)} }
 
 // ResumeAt makes the first series continue after the given entry, if the log still contains it. It must be called
 // before the event loop starts.
@@ -140,21 +140,21 @@ func (t *Tap) Observe(m *replica.Machine, date func() int64) raft.Index {
 		if t.backlogEnd == 0 {
 			t.backlogEnd = lastIndex(m.Raft(), applied)
 		}
-		t.follow(m, applied, date)
+		t.advanceTo(m, applied, date)
 		if t.HasBacklog() && t.phase != starting {
 			_, hasNext := m.Raft().Mark(t.last.Index + 1) // a new leader may have truncated the log
 			t.hasBacklog.Store(t.phase == capturing && t.last.Index < t.backlogEnd && hasNext)
 		}
 		if t.phase == capturing && durable != t.durable {
 			t.durable = durable
-			t.edit(m, func(b *Batch) { b.Digests = AddDigest(b.Digests, Digest{uint64(durable), digest}) })
+			t.editOpenBatch(m, func(b *Batch) { b.Digests = AddDigest(b.Digests, Digest{uint64(durable), digest}) })
 		}
 	}
 	switch t.phase {
 	case starting:
 		return raft.Index(t.resumeAt.Index)
 	case capturing:
-		return min(max(raft.Index(t.sealed.Load()), t.start.Index), t.last.Index)
+		return min(max(raft.Index(t.spooledIndex.Load()), t.start.Index), t.last.Index)
 	}
 	return 0
 }
@@ -168,7 +168,7 @@ func lastIndex(log *raft.Machine, from raft.Index) raft.Index {
 	}
 }
 
-func (t *Tap) follow(m *replica.Machine, applied raft.Index, date func() int64) {
+func (t *Tap) advanceTo(m *replica.Machine, applied raft.Index, date func() int64) {
 	isOn := m.Settings().ContinuousBackup
 	if t.phase == starting {
 		t.resume(m, applied, isOn)
@@ -179,11 +179,11 @@ func (t *Tap) follow(m *replica.Machine, applied raft.Index, date func() int64) 
 		t.capture(m, applied, date())
 	}
 	if t.phase == capturing && !isOn {
-		t.stop(applied)
+		t.endSeries(applied)
 	}
 }
 
-func (t *Tap) stop(applied raft.Index) {
+func (t *Tap) endSeries(applied raft.Index) {
 	t.phase = stopped
 	t.push(&Batch{Kind: SeriesEnd, After: raft.Mark{Index: applied}})
 }
@@ -204,19 +204,20 @@ func (t *Tap) resume(m *replica.Machine, applied raft.Index, isOn bool) {
 	newest, _ := m.Raft().Mark(applied)
 	switch {
 	case isOn && canResume:
-		t.begin(m, mark)
+		t.beginSeries(m, mark)
 	case newest.Term != m.Role().Term || m.Role().Leader == 0:
-		// The rows lag behind the log after a start, which would make the previous series look like a rollback.
+		// After a start the stored rows lag behind the log, so beginning there would make the previous series look
+		// rolled back.
 	case isOn:
 		t.beginAtEnd(m, applied)
 	default:
-		t.stop(applied)
+		t.endSeries(applied)
 	}
 }
 
 // beginAtEnd begins a series with the last applied entry, so that even an idle server has a segment to resume from.
 func (t *Tap) beginAtEnd(m *replica.Machine, applied raft.Index) {
-	if !t.hasRoom() {
+	if !t.hasCapacity() {
 		return
 	}
 	mark, ok := m.Raft().Mark(max(applied, 1) - 1)
@@ -224,17 +225,17 @@ func (t *Tap) beginAtEnd(m *replica.Machine, applied raft.Index) {
 		mark, ok = m.Raft().Mark(applied)
 	}
 	if ok { // false while a snapshot is being installed
-		t.begin(m, mark)
+		t.beginSeries(m, mark)
 	}
 }
 
-func (t *Tap) begin(m *replica.Machine, after raft.Mark) {
+func (t *Tap) beginSeries(m *replica.Machine, after raft.Mark) {
 	t.bucket.Store(m.Chat().Files().Bucket().FolderURL()) // for the attachments that were queued before a restart
 	t.phase = capturing
 	t.start = after
 	t.last = after
 	t.lastFile = 0
-	t.reserved = nil
+	t.reservedFiles = nil
 	t.push(&Batch{Kind: SeriesStart, After: after})
 }
 
@@ -246,7 +247,7 @@ func (t *Tap) capture(m *replica.Machine, applied raft.Index, date int64) {
 	for fits := true; fits && t.last.Index < applied; {
 		entries, _ := m.Raft().Entries(t.last.Index+1, BatchBytes/4)
 		entries = entries[:min(len(entries), int(applied-t.last.Index))]
-		fits = len(entries) > 0 && t.edit(m, func(b *Batch) {
+		fits = len(entries) > 0 && t.editOpenBatch(m, func(b *Batch) {
 			t.findStoredFiles(m.Chat(), b)
 			b.IsBacklog = b.IsBacklog || (t.HasBacklog() && t.last.Index < t.backlogEnd)
 			for _, e := range entries {
@@ -267,11 +268,11 @@ func (t *Tap) findStoredFiles(state *chat.State, b *Batch) {
 		}
 		return f == nil || f.State != chat.FileReserved
 	}
-	t.reserved = slices.DeleteFunc(t.reserved, func(id chat.FileID) bool { return isSettled(state.Files().ByID(id)) })
+	t.reservedFiles = slices.DeleteFunc(t.reservedFiles, func(id chat.FileID) bool { return isSettled(state.Files().ByID(id)) })
 	for f := range state.Files().After(t.lastFile) {
 		t.lastFile = f.ID
 		if !isSettled(f) {
-			t.reserved = append(t.reserved, f.ID)
+			t.reservedFiles = append(t.reservedFiles, f.ID)
 		}
 	}
 }
@@ -286,8 +287,8 @@ func AddDigest(list []Digest, d Digest) []Digest {
 	return append(list, d)
 }
 
-// edit calls change with the batch that is being filled, unless the queue is full.
-func (t *Tap) edit(m *replica.Machine, change func(*Batch)) bool {
+// editOpenBatch calls change with the batch that is being filled, unless the queue is full.
+func (t *Tap) editOpenBatch(m *replica.Machine, change func(*Batch)) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := len(t.queue)
@@ -304,14 +305,14 @@ func (t *Tap) edit(m *replica.Machine, change func(*Batch)) bool {
 	b.Recipients = m.Chat().BackupRecipient()
 	if b.Bytes >= BatchBytes || b.IsBacklog || len(b.Files) > files {
 		select {
-		case t.full <- struct{}{}:
+		case t.batchReady <- struct{}{}:
 		default:
 		}
 	}
 	return true
 }
 
-func (t *Tap) hasRoom() bool {
+func (t *Tap) hasCapacity() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.queue) < maxBatches
@@ -348,10 +349,10 @@ func (t *Tap) Oldest() time.Time {
 
 // BatchReady receives a value when a batch is complete, has a backlog, or has an attachment, which may be deleted a
 // second later. The consumer must poll for other batches.
-func (t *Tap) BatchReady() <-chan struct{} { return t.full }
+func (t *Tap) BatchReady() <-chan struct{} { return t.batchReady }
 
 // MarkSpooled records that the entries up to index are durable in the spool, so that the log may drop them.
-func (t *Tap) MarkSpooled(index uint64) { t.sealed.Store(index) }
+func (t *Tap) MarkSpooled(index uint64) { t.spooledIndex.Store(index) }
 
 // Bucket returns the URL of the folder in which the cluster stores attachments, or "" if it uses the servers' disks.
 func (t *Tap) Bucket() string {

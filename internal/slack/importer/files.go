@@ -41,8 +41,8 @@ type importFile struct {
 	sentByEarlierRun bool
 	hiddenByFreePlan bool // hidden by the limit of Slack's free plan
 
-	// The remaining fields are for isFailedCopyOf. sizeIsExact means that the export's copy has the size that Slack
-	// reports, so a stored attachment of another size can't be this one.
+	// The remaining fields let isFailedCopyOf detect an attachment that an earlier import stored incorrectly.
+	// sizeIsExact is true if the file in the export has the size that Slack reports for it.
 	sizeIsExact bool
 	pageSize    int64      // size of the sign-in page exported in its place, or 0
 	origin      fileOrigin // set only for a stored attachment

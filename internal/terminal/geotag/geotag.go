@@ -105,7 +105,7 @@ var erasers = []struct {
 	{"II*\x00", eraseGPS},
 	{"MM\x00*", eraseGPS},
 	{xmpBeginning, eraseXMP},
-	{"8BIM\x04\x04", eraseResource},
+	{"8BIM\x04\x04", erasePhotoshopIPTC},
 	{"\x1c\x02\x00\x00\x02", eraseIPTC},
 	{"moov", eraseInMovie},
 }

@@ -110,9 +110,9 @@ func eraseXMP(b []byte, at int) (found bool) {
 
 var iptcPlaces = []byte{26, 27, 90, 92, 95, 100, 101}
 
-// eraseResource erases the IPTC data in a Photoshop resource. The resource's header includes a name padded to an even
-// length.
-func eraseResource(b []byte, at int) bool {
+// erasePhotoshopIPTC erases the IPTC data in a Photoshop resource. The resource's header includes a name padded to an
+// even length.
+func erasePhotoshopIPTC(b []byte, at int) bool {
 	return at+6 < len(b) && eraseIPTC(b, at+6+(int(b[at+6])+2)&^1+4)
 }
 

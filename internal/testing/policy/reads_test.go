@@ -23,19 +23,19 @@ var limitedElsewhere = map[string]struct {
 	calls int
 	why   string
 }{
-	"internal/sys/bounded/bounded.go":             {2, "it is the shared reader"},
-	"internal/backup/backuplog/segment.go":        {1, "it decrypts a segment that is already in memory"},
-	"internal/slack/archive/json.go":              {1, "the Cursor limits each record"},
-	"internal/slack/exporter/conversation.go":     {1, "it reads back the exporter's spool, one message at a time"},
-	"realnet/web/internal/webapi/hook_payload.go": {1, "it reads a part of a body that is already in memory"},
-	"realnet/web/socket.go":                       {1, "the WebSocket has a read limit"},
-	"sim/plan/file.go":                            {1, "deterministic packages open no files, so parleysim limits the reader"},
-	"sim/mutants/explore.go":                      {1, "it reads this repository's patches"},
-	"cmd/parleysim/coverage_blocks.go":            {2, "it reads this repository's sources"},
-	"cmd/parleybench/compare/nats_rooms.go":       {1, "it reads from a server that the benchmark has started"},
-	"cmd/parleybench/compare/page.go":             {1, "it reads from a server that the benchmark has started"},
-	"cmd/parleybench/compare/syncs.go":            {1, "it reads from the tracer that the benchmark has started"},
-	"cmd/parleystorm/internal/storm/copies.go":    {1, "it reads from an export that is already in memory"},
+	"internal/sys/bounded/bounded.go":                       {2, "it is the shared reader"},
+	"internal/backup/backuplog/segment.go":                  {1, "it decrypts a segment that is already in memory"},
+	"internal/slack/archive/json.go":                        {1, "the Cursor limits each record"},
+	"internal/slack/exporter/conversation.go":               {1, "it reads back the exporter's spool, one message at a time"},
+	"realnet/web/internal/webapi/hook_payload.go":           {1, "it reads a part of a body that is already in memory"},
+	"realnet/web/socket.go":                                 {1, "the WebSocket has a read limit"},
+	"sim/plan/file.go":                                      {1, "deterministic packages open no files, so parleysim limits the reader"},
+	"sim/mutants/explore.go":                                {1, "it reads this repository's patches"},
+	"cmd/parleysim/coverage_blocks.go":                      {2, "it reads this repository's sources"},
+	"cmd/parleybench/compare/nats_rooms.go":                 {1, "it reads from a server that the benchmark has started"},
+	"cmd/parleybench/compare/page.go":                       {1, "it reads from a server that the benchmark has started"},
+	"cmd/parleybench/compare/syncs.go":                      {1, "it reads from the tracer that the benchmark has started"},
+	"cmd/parleystorm/internal/storm/backups_and_exports.go": {1, "it reads from an export that is already in memory"},
 }
 
 var (

@@ -25,7 +25,8 @@ func (c *fuzzer) recordCalls(requests, queries []Request) {
 		return
 	}
 	for _, o := range requests {
-		// An enrolment carries its own secrets, so a replay could legitimately succeed. See proofFromEnrolment.
+		// Don't save a call that enrols a new 2FA method. It includes the method's secret, so replaying it could
+		// legitimately succeed. See proofFromEnrolment.
 		if o.Proof != nil && o.Proof.Method == chat.ByNewFactor {
 			continue
 		}

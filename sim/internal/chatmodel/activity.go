@@ -38,9 +38,9 @@ type reaction struct {
 
 type follower struct {
 	account *Account
-	// read is the sequence number up to which the follower has read the thread. It is 0 if they unfollowed the thread
-	// before its first reply.
-	read uint64
+	// readThroughSeq is the sequence number up to which the follower has read the thread. It is 0 if they unfollowed
+	// the thread before its first reply.
+	readThroughSeq uint64
 }
 
 func plainEmoji(emoji string) string { return strings.ReplaceAll(emoji, "\ufe0f", "") }
@@ -59,7 +59,7 @@ func (msg *Message) HasActivity() bool { return len(msg.activity) > 0 }
 // readMark returns the account's read marker in the thread, or 0 if it doesn't follow the thread.
 func (t *activity) readMark(a *Account) uint64 {
 	if i := t.followerIndex(a); i >= 0 {
-		return t.followers[i].read
+		return t.followers[i].readThroughSeq
 	}
 	return 0
 }
@@ -70,7 +70,7 @@ func (t *activity) followerIndex(a *Account) int {
 
 func (t *activity) setReadMarker(a *Account, read uint64) {
 	if i := t.followerIndex(a); i >= 0 {
-		t.followers[i].read = read
+		t.followers[i].readThroughSeq = read
 	} else {
 		t.followers = append(t.followers, follower{a, read})
 	}
@@ -332,7 +332,7 @@ func (m *Model) follow(e *Entry, by *Account, c chat.Follow) chat.Result {
 	case len(s.replies) == 0:
 		s.setReadMarker(by, 0)
 	default:
-		s.followers = slices.DeleteFunc(s.followers, func(f follower) bool { return f.account == by && f.read != 0 })
+		s.followers = slices.DeleteFunc(s.followers, func(f follower) bool { return f.account == by && f.readThroughSeq != 0 })
 	}
 	m.saveActivity(s, true)
 	return chat.Result{Conversation: s.in.ID, Seq: c.Seq}

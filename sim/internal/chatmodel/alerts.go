@@ -74,7 +74,7 @@ func (sub *Subscription) Alerts(pos uint64) []*Alert {
 // IsPending reports whether a notification must still be sent to this push subscription, because no leader can have had a
 // reason to skip it.
 func (sub *Subscription) IsPending(alert *Alert) bool {
-	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.fencedAt
+	return alert.until == 0 && !alert.maybeSkipped && alert.Index > sub.displacedAtIndex
 }
 
 func (sub *Subscription) hasPending() bool {
@@ -109,7 +109,7 @@ func (m *Model) updateAlerts(cmd chat.Command) {
 	for _, sub := range m.push.subscriptions {
 		if sub.Device.fenced.now() {
 			m.markIf(sub.hasPending(), coverage.SubscriberFenced)
-			sub.fencedAt = m.stamp.Index
+			sub.displacedAtIndex = m.stamp.Index
 		}
 		m.endAlerts(sub.Device.Account, coverage.AlertUnwanted, func(alert *Alert) bool {
 			return !alert.Member.has(Now)

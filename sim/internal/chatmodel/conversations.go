@@ -116,7 +116,7 @@ type Edit struct {
 	Body  string
 
 	blocks       chat.EncodedBlocks
-	remover      *Account
+	removedBy    *Account
 	authorErased bool
 	imported     bool
 }
@@ -131,8 +131,8 @@ func (msg *Message) At(pos uint64) chat.Message {
 			shown.Edited = e.Index
 			shown.AuthorErased = e.authorErased
 			shown.RemovedBy = ""
-			if e.remover != nil {
-				shown.RemovedBy = e.remover.displayedName(pos)
+			if e.removedBy != nil {
+				shown.RemovedBy = e.removedBy.displayedName(pos)
 			}
 		}
 	}
@@ -142,8 +142,8 @@ func (msg *Message) At(pos uint64) chat.Message {
 // removedBy returns the name, at a log position, of the moderator who removed the message, or "".
 func (msg *Message) removedBy(pos uint64) string {
 	for _, e := range msg.Edits {
-		if e.remover != nil {
-			return e.remover.displayedName(pos)
+		if e.removedBy != nil {
+			return e.removedBy.displayedName(pos)
 		}
 	}
 	return ""

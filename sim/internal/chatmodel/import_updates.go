@@ -185,10 +185,10 @@ func (m *Model) addLateReply(root *pendingActivity, msg *Message) {
 	}
 	kept := root.replies[max(len(root.replies)-m.sizes.KeptNumbers, 0):]
 	for i, f := range root.followers {
-		if f.read != 0 && firstMatch(kept, func(r *Message) bool {
-			return r.Seq > f.read && r.Author != f.account.UID
+		if f.readThroughSeq != 0 && firstMatch(kept, func(r *Message) bool {
+			return r.Seq > f.readThroughSeq && r.Author != f.account.UID
 		}) == nil {
-			root.followers[i].read = msg.Seq
+			root.followers[i].readThroughSeq = msg.Seq
 		}
 	}
 	root.replies = append(slices.Clip(root.replies), msg)

@@ -121,7 +121,7 @@ func isPerConversation(kind replica.ListKind) bool {
 
 func (m *Model) validateListMessages(a *Account, q replica.ListMessages, pos uint64) chat.Code {
 	_, code := m.findToRead(a, q.In, pos)
-	// A direct conversation with no messages yet has an empty list.
+	// Ignore NoSuchMessage, which findToRead returns for a DM without messages, because such a DM has an empty list.
 	return valueIf(isPerConversation(q.Kind) && code != chat.NoSuchMessage, code)
 }
 

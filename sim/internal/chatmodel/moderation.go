@@ -141,7 +141,7 @@ func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.
 	if m.Conversation(msg.Conversation).IsDirect() {
 		m.expected.actor = m.Account(msg.Author)
 	}
-	return m.replaceText(e, msg, Edit{remover: by})
+	return m.replaceText(e, msg, Edit{removedBy: by})
 }
 
 func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.Result {

@@ -31,8 +31,8 @@ type Subscription struct {
 	ID     uint64
 	Device *Device
 
-	notifiedThrough versioned[uint64] // the last log index that leaders have committed as notified
-	fencedAt        uint64            // the last log index at which the device was fenced
+	notifiedThrough  versioned[uint64] // the last log index that leaders have committed as notified
+	displacedAtIndex uint64            // the last log index at which another sign-in had displaced the device
 }
 
 // Subscriptions returns the current subscriptions.
@@ -252,7 +252,7 @@ func (m *Model) subscribe(d *Device, c chat.Subscribe) chat.Result {
 	default: // pending alerts go to the new endpoint
 		m.markIf(old.hasPending(), coverage.SubscriptionRenewed)
 		sub.notifiedThrough = slices.Clone(old.notifiedThrough)
-		sub.fencedAt = old.fencedAt
+		sub.displacedAtIndex = old.displacedAtIndex
 	}
 	m.endSubscriptions("", func(old *Subscription) bool { return old.Device == d })
 	m.endSubscriptions(coverage.EndpointTaken, func(old *Subscription) bool { return old.Endpoint == c.Endpoint })

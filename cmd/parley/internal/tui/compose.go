@@ -95,7 +95,7 @@ func (at place) toLineModePlace() linemode.Place {
 func (m *model) submit() {
 	p := m.active
 	d := m.draft()
-	asks := m.offerFiles()
+	asks := m.promptToSendDraftAsFiles()
 	switch text, isCommand := m.parseDraft(d.Text()); {
 	case asks:
 	case d.editing:

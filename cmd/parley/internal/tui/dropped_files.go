@@ -99,8 +99,9 @@ func (m *model) filesInDraft(d *draft) (_ droppedFiles, caption string) {
 	return m.pastedFilesIn(d)
 }
 
-// offerFiles asks whether to send the paths in the draft as text or as files. It reports whether there are any.
-func (m *model) offerFiles() bool {
+// promptToSendDraftAsFiles asks whether to send the paths in the draft as text or as files. It reports whether there
+// are any.
+func (m *model) promptToSendDraftAsFiles() bool {
 	p := m.active
 	d := m.draft()
 	files, caption := m.filesInDraft(d)

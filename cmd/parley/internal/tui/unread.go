@@ -30,7 +30,8 @@ type unreadState struct {
 	factRequests throttle
 }
 
-// maxGapsPerFetch bounds the load on the servers when the UI starts with many unread conversations.
+// maxGapsPerFetch limits how many ranges of history are fetched at once to count unread messages. It bounds the load on
+// the servers when the UI starts with many unread conversations.
 const maxGapsPerFetch = 8
 
 func (m *model) recountUnread() {

@@ -62,7 +62,7 @@ func audit(ctx context.Context, s *cluster.Session, resend, dismiss bool) error 
 		if resend {
 			err = resendMessage(ctx, s, r, resent)
 		} else {
-			err = s.Show(lostReceiptJSON(r), r.String())
+			err = s.Show(lostMessageReceiptJSON(r), r.String())
 		}
 		r.Closed = true
 		if err == nil && (resend || dismiss) {
@@ -109,7 +109,7 @@ func resendMessage(ctx context.Context, s *cluster.Session, r profile.Receipt, r
 	return err
 }
 
-func lostReceiptJSON(r profile.Receipt) render.ReceiptJSON {
+func lostMessageReceiptJSON(r profile.Receipt) render.ReceiptJSON {
 	j := render.ReceiptJSON{V: 1, T: "receipt", State: "lost", Pos: r.Pos, Conv: r.To, Seq: r.Seq,
 		Chain: r.Chain, Body: r.Body}
 	if r.To != "" && !r.InRoom() {

@@ -44,7 +44,7 @@ var preferenceVerbs = []verb{
 	{use: "only-unread [on|off]", short: "Show only unread conversations in the sidebar", group: groupList,
 		arguments: []argument{argWord}, words: []string{"on", "off"}, command: onlyUnreadCommand,
 		line: `\only-unread [on|off]`, help: "show only unread conversations", section: linemode.ForList,
-		typed: handleOnlyUnreadLine, examples: []string{"parley only-unread on"}},
+		typed: handleUnreadFilterCommand, examples: []string{"parley only-unread on"}},
 	{use: "save CONV NUMBER", short: "Save a message for later", group: groupList, arguments: oneMessage,
 		command: messageCommand(saveMessage), line: `\save N`, help: "save message N for later",
 		section: linemode.ForList,
@@ -218,7 +218,7 @@ open conversation. Omit the argument to show the current setting.`,
 	}
 }
 
-func handleOnlyUnreadLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
+func handleUnreadFilterCommand(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	job, err := onlyUnread(strings.TrimSpace(c.Rest))
 	if err != nil {
 		return d.Refuse(err)

@@ -31,7 +31,7 @@ func (l *DeliveryTracker) Sent(due time.Duration, readers int) {
 	l.messages[due].outstanding += readers
 }
 
-// Delivered records one delivery of a message. It ignores messages that the ledger hasn't seen.
+// Delivered records one delivery of a message. It ignores messages that were not passed to Sent.
 func (l *DeliveryTracker) Delivered(due, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

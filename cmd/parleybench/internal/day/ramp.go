@@ -122,7 +122,7 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 	})
 
 	sleepUntil(ctx, p.From)
-	servers := b.sum(gauge.CPU)
+	servers := b.sumOverServers(gauge.CPU)
 	load := gauge.CPU(os.Getpid())
 	begin := Clock()
 	length := time.Duration(0)
@@ -134,9 +134,9 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 		dueBefore = p.Expected.Load()
 	}
 	seconds := (Clock() - begin).Seconds()
-	s.ServerCores = (b.sum(gauge.CPU) - servers) / seconds
+	s.ServerCores = (b.sumOverServers(gauge.CPU) - servers) / seconds
 	s.LoadCores = (gauge.CPU(os.Getpid()) - load) / seconds
-	s.ServerMB = b.sum(gauge.ResidentMB)
+	s.ServerMB = b.sumOverServers(gauge.ResidentMB)
 	if s.Overloaded {
 		stop()
 	}
@@ -149,7 +149,7 @@ func (b *Bench) measure(ctx context.Context, rate float64, mayGiveUp bool) Step 
 	return s
 }
 
-func (b *Bench) sum(of func(pid int) float64) (sum float64) {
+func (b *Bench) sumOverServers(of func(pid int) float64) (sum float64) {
 	for _, pid := range b.Servers {
 		sum += of(pid)
 	}

@@ -35,8 +35,7 @@ func Room(people, person, kind int) (first, members int) {
 // An Action is something that a user does in their room of the given kind. It must not wait for a response.
 type Action func(person, kind int, due time.Duration)
 
-// An OpenLoopLoad is an open-loop load: an action that is due at a fixed rate, regardless of whether earlier ones have
-// completed.
+// An OpenLoopLoad performs an action at a fixed rate, regardless of whether earlier actions have completed.
 type OpenLoopLoad struct {
 	People    int
 	PerSecond float64

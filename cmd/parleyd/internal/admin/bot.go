@@ -66,7 +66,7 @@ Administrators can do the same with parley bot. To suspend or delete a bot, see 
 		Example: "  parleyd bot set deploybot repeat-window 2m",
 		RunE:    f.set,
 	})
-	token := add("token NAME", "deploybot", "Create a new token for a bot and revoke the old one", f.token)
+	token := add("token NAME", "deploybot", "Create a new token for a bot and revoke the old one", f.rotateToken)
 	revoke := add("revoke NAME", "deploybot", "Revoke a bot's token and sign the bot out everywhere", f.revoke)
 	for _, cmd := range []*cobra.Command{token, revoke} {
 		cmd.Long = cmd.Short + ".\n\n" + departure.RevocationHelp
@@ -86,7 +86,7 @@ func (f *botFlags) create(ctx context.Context, name string) error {
 	return f.submit(ctx, chat.CreateBot{Name: name, Hash: hash}, name, token, "")
 }
 
-func (f *botFlags) token(ctx context.Context, name string) error {
+func (f *botFlags) rotateToken(ctx context.Context, name string) error {
 	token, hash := trust.NewToken()
 	return f.replaceToken(ctx, chat.SetBotToken{Name: name, Hash: hash}, token, "")
 }
@@ -95,14 +95,14 @@ func (f *botFlags) revoke(ctx context.Context, name string) error {
 	return f.replaceToken(ctx, chat.SetBotToken{Name: name}, "", "Revoked the token of "+name+" and signed the bot out everywhere.")
 }
 
-// replaceToken is like submit, and also names what has stopped with the old token.
+// replaceToken is like submit, and also lists what stopped working when the old token was revoked.
 func (f *botFlags) replaceToken(ctx context.Context, cmd chat.SetBotToken, token, done string) error {
 	cmd.Keep = f.keep.Keep()
 	did, stopped, err := changeAccess(ctx, f.data, cmd.Name, cmd)
 	if err != nil {
 		return explainBotError(err, did, cmd.Name)
 	}
-	defer printStopped(f.io, stopped)
+	defer printRevocationEffects(f.io, stopped)
 	return f.print(botResult{1, cmd.Name, did.UID, token, stopped}, done)
 }
 
@@ -122,7 +122,7 @@ func (f *botFlags) resume(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	defer printStopped(f.io, effects)
+	defer printRevocationEffects(f.io, effects)
 	return f.print(botResult{1, bot.Name, bot.UID, "", effects}, bot.Name+" is no longer paused.")
 }
 

@@ -17,7 +17,7 @@ import (
 	"parley/realnet/trust"
 )
 
-// slashCommands returns the parleyd bot command command.
+// slashCommands returns "parleyd bot command", which manages a bot's slash commands.
 func (f *botFlags) slashCommands() *cobra.Command {
 	parent := &cobra.Command{Use: "command", Short: "Manage bots' slash commands", Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
@@ -52,7 +52,7 @@ func (f *botFlags) addCommand(cmd *cobra.Command, args []string) error {
 	if err := f.setCommand(cmd.Context(), chat.SetSlashCommand{Command: c}); err != nil {
 		return err
 	}
-	f.note(botsetup.WebAppNotes(c.Name))
+	f.printNotes(botsetup.WebAppNotes(c.Name))
 	return nil
 }
 
@@ -109,7 +109,7 @@ func (f *botFlags) listCommands(cmd *cobra.Command, args []string) error {
 		}
 		return json.NewEncoder(f.io.Out).Encode(map[string]any{"v": 1, "commands": list})
 	case len(commands) == 0:
-		f.note([]string{botsetup.NoCommands})
+		f.printNotes([]string{botsetup.NoCommands})
 		return nil
 	}
 	_, err = fmt.Fprintln(f.io.Out, strings.Join(botsetup.CommandTable(commands), "\n"))
@@ -135,14 +135,14 @@ func (f *botFlags) createFromManifest(ctx context.Context, name string) error {
 		return err
 	}
 	done, err := manifest.Apply(name, func(c chat.Command) error { return cli.SubmitOperatorCommand(ctx, f.data, c) })
-	f.note(append(done, manifest.Notes...))
+	f.printNotes(append(done, manifest.Notes...))
 	for _, c := range manifest.Commands {
-		f.note(botsetup.WebAppNotes(c.Name))
+		f.printNotes(botsetup.WebAppNotes(c.Name))
 	}
 	return err
 }
 
-func (f *botFlags) note(notes []string) {
+func (f *botFlags) printNotes(notes []string) {
 	for _, text := range notes {
 		fmt.Fprintln(f.io.Err, "parleyd:", text)
 	}

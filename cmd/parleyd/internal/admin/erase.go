@@ -26,7 +26,7 @@ import (
 
 const confirmUsage = "confirm by repeating the `NAME` instead of being prompted"
 
-func (f *roomFlags) newDelete(io cli.Stdio) *cobra.Command {
+func (f *roomFlags) newDeleteCommand(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete ROOM --data DIR",
 		Short: "Delete a room and erase its messages and files",
@@ -44,9 +44,9 @@ ops:12. You can run this command on any running server.`,
 			return f.delete(cmd.Context(), io, args[0])
 		},
 	}
-	cmd.Flags().StringVar(&f.confirmed, "confirm", "", confirmUsage)
+	cmd.Flags().StringVar(&f.confirmedName, "confirm", "", confirmUsage)
 	cli.JSONFlag(cmd.Flags(), &f.json)
-	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	cmd.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	return cmd
 }
 
@@ -63,11 +63,11 @@ func (f *roomFlags) delete(ctx context.Context, io cli.Stdio, name string) error
 			strings.EqualFold(normalizeRoomArg(typed), fmt.Sprintf("%s:%d", p.Name, p.Room))
 	}
 	if err := confirmName(
-		ctx, io, overview.RoomWarning(p), strings.TrimPrefix(p.Name, "#"), f.confirmed, isName,
+		ctx, io, overview.RoomWarning(p), strings.TrimPrefix(p.Name, "#"), f.confirmedName, isName,
 	); err != nil {
 		return err
 	}
-	did, err := submitErasure(ctx, f.data, f.record, chat.DeleteRoom{Room: p.Room, Name: p.Name})
+	did, err := submitErasure(ctx, f.data, f.historyFile, chat.DeleteRoom{Room: p.Room, Name: p.Name})
 	if did.Code == chat.NotConfirmed {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s was renamed in the meantime; nothing was changed", p.Name),
 			listRoomsRemedy)
@@ -104,7 +104,7 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		}
 	}
 	if !f.deleted {
-		f.printNotes(f.consequenceNotes(ctx, f.tryBelongings(ctx, p.Name), departure.Erasure))
+		f.printNotes(f.consequenceNotes(ctx, f.belongingsOrNil(ctx, p.Name), departure.Erasure))
 	}
 	hasNamesake, err := f.hasDeletedNamesake(ctx, p)
 	if err != nil {
@@ -117,11 +117,11 @@ func (f *userFlags) erase(ctx context.Context, name string) error {
 		confirmation = fmt.Sprintf("%s:%d", p.Name, p.UID)
 	}
 	isName := func(typed string) bool { return strings.EqualFold(typed, confirmation) }
-	if err := confirmName(ctx, f.io, overview.AccountWarning(p), confirmation, f.confirmed, isName); err != nil {
+	if err := confirmName(ctx, f.io, overview.AccountWarning(p), confirmation, f.confirmedName, isName); err != nil {
 		return err
 	}
 	cmd := chat.EraseUser{Name: p.Name, UID: p.UID}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+	if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
 	_, stopped, err := changeAccess(ctx, f.data, p.Name, cmd)

@@ -24,9 +24,9 @@ import (
 )
 
 type inviteFlags struct {
-	data, record         string
+	data, historyFile    string
 	emails, rooms        []string
-	uses                 int
+	maxUses              int
 	lifetime             trust.Lifetime
 	admin, guest, noCode bool
 }
@@ -54,7 +54,7 @@ The server in DIR must be running. Administrators can do the same with parley in
 	}
 	fl := cmd.Flags()
 	cli.DataFlag(fl, &f.data, cli.AnyServer)
-	fl.IntVar(&f.uses, "uses", 1, "allow `N` people to sign up with this invite")
+	fl.IntVar(&f.maxUses, "uses", 1, "allow `N` people to sign up with this invite")
 	fl.Var(&f.lifetime, "expires", "how long the invite is valid, such as 12h or 30d")
 	fl.BoolVar(&f.admin, "admin", false, "make anyone who uses the invite an administrator")
 	fl.BoolVar(&f.guest, "guest", false, "invite a guest, who sees only the rooms that they are added to")
@@ -62,7 +62,7 @@ The server in DIR must be running. Administrators can do the same with parley in
 	fl.BoolVar(&f.noCode, "no-code", false, "include only addresses and keys, for people who already have an account")
 	fl.StringArrayVar(&f.emails, "email", nil,
 		"email a single-use invite to each of these `ADDRESSES`, separated by commas, semicolons or lines")
-	fl.StringVar(&f.record, "record", "", recordUsage)
+	fl.StringVar(&f.historyFile, "record", "", recordUsage)
 	cmd.AddCommand(newInviteServer(io), newInviteList(io), newInviteRevoke(io), newInviteResend(io))
 	return cmd
 }
@@ -71,7 +71,7 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	if f.data == "" {
 		return cli.ErrNoData
 	}
-	if f.uses < 1 || f.uses > chat.MaxInviteUses {
+	if f.maxUses < 1 || f.maxUses > chat.MaxInviteUses {
 		return cli.Usage("--uses must be between 1 and %d", chat.MaxInviteUses)
 	}
 	if f.guest && (f.admin || f.noCode) {
@@ -91,10 +91,10 @@ func (f *inviteFlags) run(ctx context.Context, io cli.Stdio) error {
 	}
 
 	if !f.noCode {
-		code, create := trust.NewInvite(f.uses, time.Duration(f.lifetime), f.admin)
+		code, create := trust.NewInvite(f.maxUses, time.Duration(f.lifetime), f.admin)
 		create.Guest = f.guest
 		create.Rooms = f.roomList()
-		if err := recordCall(ctx, f.record, f.data, transcribe.Command(create)); err != nil {
+		if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(create)); err != nil {
 			return err
 		}
 		if err := f.submit(ctx, create); err != nil {
@@ -155,7 +155,7 @@ func (f *inviteFlags) sendEmail(ctx context.Context, io cli.Stdio) error {
 	switch {
 	case len(addresses) == 0:
 		return cli.Usage("--email requires at least one address")
-	case f.uses != 1 || f.noCode || f.record != "":
+	case f.maxUses != 1 || f.noCode || f.historyFile != "":
 		return cli.Usage("--email cannot be combined with --uses, --no-code or --record")
 	case f.guest && f.admin:
 		return cli.Usage("--guest cannot be combined with --admin")

@@ -51,7 +51,7 @@ unless the relay accepts all of the emails.`,
 		Use: "off --data DIR", Short: "Turn off email", Args: cli.NoArgs,
 		Long: `Remove the relay configuration and discard any queued emails. Users' addresses and the servers'
 password files are kept.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.off(cmd.Context()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.disable(cmd.Context()) },
 	}
 	cli.DataFlag(mail.PersistentFlags(), &f.data, cli.RunningServer)
 	cli.JSONFlag(mail.Flags(), &f.json)
@@ -141,12 +141,12 @@ func (f *mailFlags) printTest(results []mailTestResult) error {
 	return nil
 }
 
-func (f *mailFlags) off(ctx context.Context) error {
+func (f *mailFlags) disable(ctx context.Context) error {
 	relay, _, err := cli.AskMail(ctx, f.data, &wire.MailRequest{})
 	if relay.IsOn() {
 		// Keep the setting that disables password resets by email, so that turning email on again doesn't re-enable
 		// them.
-		err = f.store(ctx, chat.MailRelay{NoResets: relay.NoResets})
+		err = f.storeRelay(ctx, chat.MailRelay{NoResets: relay.NoResets})
 	}
 	if err != nil {
 		return err
@@ -154,7 +154,7 @@ func (f *mailFlags) off(ctx context.Context) error {
 	return f.show(ctx)
 }
 
-func (f *mailFlags) store(ctx context.Context, relay chat.MailRelay) error {
+func (f *mailFlags) storeRelay(ctx context.Context, relay chat.MailRelay) error {
 	home, err := serverdir.LoadHome(f.data)
 	if err != nil {
 		return cli.ExplainDataError(f.data, err)

@@ -103,7 +103,7 @@ func (f *mailSetFlags) run(ctx context.Context) error {
 		}
 	}
 	if next != old {
-		if err := f.store(ctx, next); err != nil {
+		if err := f.storeRelay(ctx, next); err != nil {
 			return err
 		}
 	}

@@ -32,7 +32,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 		return err
 	}
 	cmd = departure.RefuseOwnAddress(before, cmd, provider.Issuer != "")
-	ofBots := departure.FindBotHooks(ctx, before, f.tryBelongings)
+	ofBots := departure.FindBotHooks(ctx, before, f.belongingsOrNil)
 	notes := append(ofBots.Notes(cmd.Name, f.commandHint), departure.SuccessorNotes(before, cmd)...)
 	back := f.remainingAccess(ctx, before)
 	listed := departure.Describe(before, cmd, ofBots, back)
@@ -40,7 +40,7 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 	if f.offboardOptions.DryRun {
 		defer f.printNotes(backNotes)
 		text := strings.Join(append(f.dryRunPlan(before, cmd), notes...), "\n")
-		return f.printDeparture(listed, listed.Held, departure.RevocationEffects{}, text)
+		return f.printOffboarding(listed, listed.Held, departure.RevocationEffects{}, text)
 	}
 	plan := departure.Plan(before, cmd)
 	_, _ = fmt.Fprintln(f.io.Err, strings.Join(slices.Concat(plan, notes, backNotes), "\n"))
@@ -68,20 +68,20 @@ func (f *userFlags) offboard(ctx context.Context, args []string) error {
 func (f *userFlags) submitOffboarding(
 	ctx context.Context, before *chat.Belongings, cmd chat.Offboard, listed departure.BelongingsJSON,
 ) error {
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+	if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
 	did, stopped, err := changeAccess(ctx, f.data, cmd.Name, cmd)
 	if did.Code == chat.BadHandover {
-		return badHandover(cmd.To)
+		return handoverError(cmd.To)
 	} else if err != nil {
 		return err
 	}
 	// The error is ignored, because the offboarding has already succeeded.
 	after, _ := f.readBelongings(ctx, cmd.Name)
-	err = f.printDeparture(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+".")
+	err = f.printOffboarding(listed, did.Discarded, stopped, "Offboarded "+cmd.Name+".")
 	f.printNotes(departure.ManualSteps(before, after, cmd, f.commandHint))
-	printStopped(f.io, stopped)
+	printRevocationEffects(f.io, stopped)
 	if did.Discarded > 0 {
 		fmt.Fprintln(f.io.Err, "parleyd:", departure.HeldNote(did.Discarded))
 	}
@@ -114,10 +114,12 @@ func (f *userFlags) revokeInvites(ctx context.Context, list []chat.OpenInvite) e
 	return nil
 }
 
-func (f *userFlags) printDeparture(listed departure.BelongingsJSON, held uint64, stopped departure.RevocationEffects, text string) error {
+func (f *userFlags) printOffboarding(listed departure.BelongingsJSON, held uint64, stopped departure.RevocationEffects,
+	text string) error {
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "offboarded": !f.offboardOptions.DryRun,
-			"held": held, "belongings": listed}, stopped))
+		return json.NewEncoder(f.io.Out).Encode(withRevocationEffects(map[string]any{"v": 1,
+			"offboarded": !f.offboardOptions.DryRun,
+			"held":       held, "belongings": listed}, stopped))
 	}
 	_, err := fmt.Fprintln(f.io.Out, text)
 	return err
@@ -136,14 +138,14 @@ func (f *userFlags) checkHandover(ctx context.Context, cmd chat.Offboard) error 
 	isActiveMember := to.UID != 0 && !to.Guest && !to.Bot && !to.Suspended
 	switch {
 	case !isActiveMember || to.UID == cmd.UID:
-		return badHandover(cmd.To)
+		return handoverError(cmd.To)
 	case to.Recreated != 0:
 		f.warnOfReusedName(to.Name, to.Recreated)
 	}
 	return nil
 }
 
-func badHandover(name string) error {
+func handoverError(name string) error {
 	return cli.Fail(cli.ExitNo,
 		fmt.Errorf("%.40q cannot take over; choose another active member or administrator who is not a bot", name),
 		"to see all accounts, run parleyd user list")

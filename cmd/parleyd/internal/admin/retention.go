@@ -20,8 +20,8 @@ import (
 )
 
 type retentionFlags struct {
-	data, record, imported string
-	yes, allRooms, json    bool
+	data, historyFile, imported string
+	yes, allRooms, json         bool
 }
 
 // RetentionCommand returns the parleyd retention command.
@@ -76,7 +76,7 @@ retry.`,
 	cmd.Flags().StringVar(&f.imported, "imported", "",
 		"`HOW` to count the age of imported messages: by-date or from-import")
 	cli.JSONFlag(cmd.Flags(), &f.json)
-	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	cmd.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	return cmd
 }
 
@@ -178,7 +178,7 @@ func (f *retentionFlags) change(ctx context.Context, io cli.Stdio, room, value s
 		return err
 	}
 	if _, err := submitErasure(
-		ctx, f.data, f.record, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds},
+		ctx, f.data, f.historyFile, chat.SetRetention{Cluster: room == "", Room: p.Room, Seconds: seconds},
 	); err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (f *retentionFlags) setImportAging(ctx context.Context, io cli.Stdio) error
 				return err
 			}
 		}
-		if _, err := submitErasure(ctx, f.data, f.record, cmd); err != nil {
+		if _, err := submitErasure(ctx, f.data, f.historyFile, cmd); err != nil {
 			return err
 		}
 	}

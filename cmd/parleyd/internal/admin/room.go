@@ -14,7 +14,7 @@ import (
 )
 
 type roomFlags struct {
-	data, record, confirmed             string
+	data, historyFile, confirmedName    string
 	deleted, abandoned, spam, yes, json bool
 }
 
@@ -53,8 +53,8 @@ You can run this command on any running server, and it is safe to retry.`,
 		"archive rooms that have no members and whose creator is deleted or unknown")
 	clean.Flags().BoolVar(&f.spam, "spam", false, overview.SpamUsage)
 	clean.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
-	clean.Flags().StringVar(&f.record, "record", "", recordUsage)
-	room.AddCommand(clean, f.newList(io), f.newArchive(io), f.newOwner(io), f.newDelete(io))
+	clean.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
+	room.AddCommand(clean, f.newListCommand(io), f.newArchiveCommand(io), f.newOwnerCommand(io), f.newDeleteCommand(io))
 	return room
 }
 
@@ -63,7 +63,7 @@ func (f *roomFlags) clean(ctx context.Context, io cli.Stdio, cmd chat.CleanRooms
 	if err := f.confirm(ctx, io); err != nil {
 		return err
 	}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+	if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
 	var rooms, memberships uint64

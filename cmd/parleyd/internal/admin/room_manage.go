@@ -17,7 +17,7 @@ import (
 	"parley/realnet/operator"
 )
 
-func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
+func (f *roomFlags) newListCommand(io cli.Stdio) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list --data DIR", Short: "List all rooms and their owners, including private and archived rooms",
 		Args: cli.NoArgs,
@@ -43,15 +43,15 @@ func (f *roomFlags) newList(io cli.Stdio) *cobra.Command {
 	return cmd
 }
 
-func (f *roomFlags) newArchive(io cli.Stdio) *cobra.Command {
-	cmd := f.newManage(io, "archive ROOM", "ops",
+func (f *roomFlags) newArchiveCommand(io cli.Stdio) *cobra.Command {
+	cmd := f.newManageCommand(io, "archive ROOM", "ops",
 		"Archive a room that has no owner; only an administrator can undo this")
 	cmd.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	return cmd
 }
 
-func (f *roomFlags) newOwner(io cli.Stdio) *cobra.Command {
-	cmd := f.newManage(io, "owner ROOM NAME", "ops ada", "Make a member the owner of a room that has no owner")
+func (f *roomFlags) newOwnerCommand(io cli.Stdio) *cobra.Command {
+	cmd := f.newManageCommand(io, "owner ROOM NAME", "ops ada", "Make a member the owner of a room that has no owner")
 	cmd.Long += `
 
 This also recovers a private room that its last member has left. NAME joins it as its owner and can
@@ -59,7 +59,7 @@ read its whole history. Write the room as parleyd room list shows it, such as co
 	return cmd
 }
 
-func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cobra.Command {
+func (f *roomFlags) newManageCommand(io cli.Stdio, use, exampleArgs, short string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use + " --data DIR", Short: short,
 		Long: short +
@@ -69,11 +69,11 @@ func (f *roomFlags) newManage(io cli.Stdio, use, exampleArgs, short string) *cob
 			if len(args) != strings.Count(use, " ") || slices.Contains(args, "") {
 				return cli.BadArguments(cmd)
 			}
-			return f.manage(cmd.Context(), io, normalizeRoomArg(args[0]), strings.Join(args[1:], ""))
+			return f.setOwnerOrArchive(cmd.Context(), io, normalizeRoomArg(args[0]), strings.Join(args[1:], ""))
 		},
 	}
 	cmd.Example = example("room", cmd, exampleArgs)
-	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	cmd.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	return cmd
 }
 
@@ -101,8 +101,8 @@ func whyInactive(r chat.RoomOverview) string {
 	return r.Name + cli.Either(r.Importing, " is still being imported", " is archived")
 }
 
-// manage makes owner the owner of a room, or archives the room if owner is empty.
-func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string) error {
+// setOwnerOrArchive makes owner the owner of a room, or archives the room if owner is empty.
+func (f *roomFlags) setOwnerOrArchive(ctx context.Context, io cli.Stdio, name, owner string) error {
 	room, err := f.find(ctx, name)
 	// Archiving a room during its import would succeed, but finishing the import would undo it.
 	if room.Importing {
@@ -117,7 +117,7 @@ func (f *roomFlags) manage(ctx context.Context, io cli.Stdio, name, owner string
 	}
 	isEmptied := room.Private && room.Members == 0
 	cmd := chat.ManageRoom{Room: room.ID, Owner: owner}
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+	if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(cmd)); err != nil {
 		return err
 	}
 	switch did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd); {

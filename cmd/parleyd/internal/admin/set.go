@@ -21,9 +21,9 @@ import (
 )
 
 type setFlags struct {
-	data, record string
-	json         bool
-	sameDisk     bool
+	data, historyFile string
+	json              bool
+	sameDisk          bool
 }
 
 // SetCommand returns the parleyd set command.
@@ -76,7 +76,7 @@ value replaces the whole list, and none clears it. Removing a host cancels its s
 		cmd.ValidArgs = append(cmd.ValidArgs, s.Name)
 	}
 	cli.DataFlag(cmd.Flags(), &f.data, cli.RunningServer)
-	cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+	cmd.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	cmd.Flags().BoolVar(&f.sameDisk, "same-disk", false, "with backup-location: "+setup.SameDiskUsage)
 	cli.JSONFlag(cmd.Flags(), &f.json)
 	return cmd
@@ -110,7 +110,7 @@ func (f *setFlags) change(ctx context.Context, io cli.Stdio, set chat.Set) error
 	if err := f.checkBackupSafety(ctx, set); err != nil {
 		return err
 	}
-	if err := recordOperator(ctx, f.record, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
+	if err := recordOperator(ctx, f.historyFile, f.data, lin.AdminSet, set.Name+"="+set.Value); err != nil {
 		return err
 	}
 	if err := cli.SubmitOperatorCommand(ctx, f.data, set); err != nil {

@@ -56,7 +56,7 @@ prints a password reset link for each. Nobody is signed out.
 
 If you configure the same issuer again later, accounts remain linked unless they have set a password
 in the meantime.`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.off(cmd.Context()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.disable(cmd.Context()) },
 	}
 	off.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	off.Flags().BoolVar(&f.resetLinks, "reset-links", false,
@@ -135,7 +135,7 @@ func describeAdmission(p chat.Provider, groupsClaim string) string {
 	return text
 }
 
-func (f *ssoFlags) off(ctx context.Context) error {
+func (f *ssoFlags) disable(ctx context.Context) error {
 	p, lockedOut, err := readProvider(ctx, f.data)
 	if err != nil {
 		return err

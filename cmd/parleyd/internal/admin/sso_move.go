@@ -30,7 +30,7 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 		if err := f.confirmChange(ctx, old, next, lockedOut); err != nil {
 			return err
 		}
-		return f.move(ctx, chat.MoveProvider{Provider: next, From: from})
+		return f.moveIssuer(ctx, chat.MoveProvider{Provider: next, From: from})
 	}
 	if replacesIssuer {
 		fmt.Fprintf(f.io.Err,
@@ -46,7 +46,7 @@ func (f *ssoSetFlags) apply(ctx context.Context, old, next chat.Provider, locked
 	return cli.SubmitOperatorCommand(ctx, f.data, chat.SetProvider{Provider: next})
 }
 
-func (f *ssoSetFlags) move(ctx context.Context, cmd chat.MoveProvider) error {
+func (f *ssoSetFlags) moveIssuer(ctx context.Context, cmd chat.MoveProvider) error {
 	did, err := cli.SubmitOperatorCommandResult(ctx, f.data, cmd)
 	if err != nil {
 		return err

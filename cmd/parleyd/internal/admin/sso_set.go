@@ -132,7 +132,7 @@ func (f *ssoSetFlags) confirmChange(ctx context.Context, old, next chat.Provider
 		return f.confirmLockOut(ctx, old, lockedOut,
 			"add --yes to continue. Each user then links their account again, with a link from parleyd user reset NAME")
 	}
-	mayLockOut := next.Issuer == old.Issuer && len(lockedOut) > 0 && admitsFewer(old, next)
+	mayLockOut := next.Issuer == old.Issuer && len(lockedOut) > 0 && admitsFewerUsers(old, next)
 	if !mayLockOut {
 		return nil
 	}
@@ -166,9 +166,9 @@ func (f *ssoSetFlags) showChange(ctx context.Context, old, next chat.Provider, s
 	return nil
 }
 
-// admitsFewer reports whether an existing user could pass the old access rules but fail the new ones. If there are no
-// rules, all existing users pass.
-func admitsFewer(old, next chat.Provider) bool {
+// admitsFewerUsers reports whether an existing user could pass the old access rules but fail the new ones. If there are
+// no rules, all existing users pass.
+func admitsFewerUsers(old, next chat.Provider) bool {
 	drops := func(old, next []string) bool {
 		return slices.ContainsFunc(old, func(s string) bool { return !slices.Contains(next, s) })
 	}

@@ -53,7 +53,7 @@ func (t ssoTestRun) checkRenewals(ctx context.Context, first *wire.ProviderReply
 		return nil
 
 	}
-	return t.tryRemoval(ctx, first, dead)
+	return t.testUserRemoval(ctx, first, dead)
 }
 
 // scopeAdvice suggests adding the offline_access scope. It returns "" if the test already requested a long-lived token.
@@ -99,7 +99,9 @@ func (t ssoTestRun) tryInvalidToken(ctx context.Context) *wire.ProviderReply {
 	return reply
 }
 
-func failureOf(r *wire.ProviderReply) chat.TokenFailure { return chat.TokenFailure(r.GetFailure()) }
+func tokenFailureOf(r *wire.ProviderReply) chat.TokenFailure {
+	return chat.TokenFailure(r.GetFailure())
+}
 
 var httpStatus = regexp.MustCompile(`status \d{3}`)
 
@@ -113,7 +115,7 @@ func providerResponse(r *wire.ProviderReply) string {
 }
 
 func describeInvalidToken(r *wire.ProviderReply) string {
-	switch failureOf(r) {
+	switch tokenFailureOf(r) {
 	case 0:
 		return "warning: the provider accepted an invalid refresh token, so Parley cannot detect removed users"
 	case chat.TokenNoResponse:
@@ -126,9 +128,9 @@ func describeInvalidToken(r *wire.ProviderReply) string {
 	return fmt.Sprintf("Invalid tokens: rejected as expected (%q).", providerResponse(r))
 }
 
-// tryRemoval waits for the operator to remove the test user, then checks that refreshing the token detects it. At a
+// testUserRemoval waits for the operator to remove the test user, then checks that refreshing the token detects it. At a
 // terminal, the operator can retry, because the provider may need time or a different kind of removal.
-func (t ssoTestRun) tryRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
+func (t ssoTestRun) testUserRemoval(ctx context.Context, first, dead *wire.ProviderReply) error {
 	fmt.Fprintln(t.io.Err,
 		"\nNow remove this user at the provider, as you would a departing employee. Then press Enter.")
 	token := first.GetToken()
@@ -143,16 +145,16 @@ func (t ssoTestRun) tryRemoval(ctx context.Context, first, dead *wire.ProviderRe
 			return err
 		}
 		token = reply.GetToken()
-		if failureOf(reply) == 0 {
+		if tokenFailureOf(reply) == 0 {
 			life = tokenLifetime(reply)
 			renewedAt = time.Now()
 		}
-		if failureOf(reply) == chat.TokenExpired || (life != 0 && time.Since(renewedAt) >= life) {
+		if tokenFailureOf(reply) == chat.TokenExpired || (life != 0 && time.Since(renewedAt) >= life) {
 			return errors.New("the refresh token expired during the test; run the test again")
 		}
-		text, seen := t.evaluateRemoval(ctx, first, dead, reply)
+		text, seen := t.evaluateUserRemoval(ctx, first, dead, reply)
 		fmt.Fprintln(t.io.Out, "Removal: "+text)
-		if failure := failureOf(reply); seen && failure.IsRejection() && failure != chat.TokenAccountDisabled {
+		if failure := tokenFailureOf(reply); seen && failure.IsRejection() && failure != chat.TokenAccountDisabled {
 			fmt.Fprintln(t.io.Err,
 				"note: this response doesn't say that the user was removed, so administrators are only told of a sign-out and must offboard the user themselves")
 		}
@@ -165,14 +167,14 @@ func (t ssoTestRun) tryRemoval(ctx context.Context, first, dead *wire.ProviderRe
 	}
 }
 
-// evaluateRemoval describes how the leader would interpret the result of refreshing the test user's token. seen reports
-// that it would detect the user's removal at the identity provider.
-func (t ssoTestRun) evaluateRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
+// evaluateUserRemoval describes how the leader would interpret the result of refreshing the test user's token. seen
+// reports that it would detect the user's removal at the identity provider.
+func (t ssoTestRun) evaluateUserRemoval(ctx context.Context, first, dead, r *wire.ProviderReply) (text string, seen bool) {
 	const effect = "A user who is removed in this way is signed out everywhere within about "
 	const condition = ", as long as other users' tokens still work."
 	every := time.Duration(t.provider.RefreshNs())
 	noRuleMatches := chat.Code(r.GetRefresh().GetCode()) == chat.NotAdmitted && r.GetRefresh().GetAccount() == ""
-	switch failure := failureOf(r); {
+	switch failure := tokenFailureOf(r); {
 	case noRuleMatches && first.GetSignIn().GetCode() == "":
 		return "detected, because no allowed domain or group matches any more. " + effect + shortDuration(every) + ".", true
 	case failure == 0:

@@ -25,14 +25,14 @@ import (
 )
 
 type userFlags struct {
-	io             cli.Stdio
-	data, record   string
-	json, yes      bool
-	resetLifetime  trust.Lifetime
-	rescueLifetime trust.Lifetime
+	io                cli.Stdio
+	data, historyFile string
+	json, yes         bool
+	resetLifetime     trust.Lifetime
+	rescueLifetime    trust.Lifetime
 
 	erases, deleted bool // --erase and --deleted of parleyd user delete
-	confirmed       string
+	confirmedName   string
 
 	offboardOptions departure.Options
 	keep            departure.KeepFlags
@@ -63,7 +63,7 @@ parley user --help).`,
 			}
 			// An erasure is recorded later, once the account's ID is known.
 			if historyKinds[cmd.Name()] != "" && !f.erases {
-				if err := recordOperator(cmd.Context(), f.record, f.data, historyKinds[cmd.Name()], args[0]); err != nil {
+				if err := recordOperator(cmd.Context(), f.historyFile, f.data, historyKinds[cmd.Name()], args[0]); err != nil {
 					return err
 				}
 			}
@@ -71,20 +71,20 @@ parley user --help).`,
 		}
 		cmd.Example = example("user", cmd, exampleArgs)
 		if historyKinds[cmd.Name()] != "" {
-			cmd.Flags().StringVar(&f.record, "record", "", recordUsage)
+			cmd.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 		}
 		user.AddCommand(cmd)
 		return cmd
 	}
 	cli.JSONFlag(add("list", "", "List all accounts", f.list).Flags(), &f.json)
-	cli.JSONFlag(add("devices NAME", "ada", "List the devices on which a user is signed in", f.devices).Flags(),
+	cli.JSONFlag(add("devices NAME", "ada", "List the devices on which a user is signed in", f.listDevices).Flags(),
 		&f.json)
 	logout := add("logout NAME [ID]", "ada", "Sign a user out of one or all devices without changing the password",
 		f.logout)
 	cli.JSONFlag(logout.Flags(), &f.json)
-	logout.Flags().StringVar(&f.record, "record", "", recordUsage)
+	logout.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	rescue := add("rescue NAME", "ada --expires 15m", "Create a one-time sign-in link that bypasses SSO and 2FA",
-		f.rescue)
+		f.createRescueLink)
 	rescue.Long = rescueHelp
 	cli.JSONFlag(rescue.Flags(), &f.json)
 	rescue.Flags().Var(&f.rescueLifetime, "expires", "how long the link is valid, up to 1d")
@@ -93,7 +93,7 @@ parley user --help).`,
 		func(ctx context.Context, args []string) error {
 			return f.printState(cli.SubmitOperatorCommand(ctx, f.data, chat.RemoveEmail{Name: args[0]}), args[0], "no longer has an email address.")
 		})
-	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.reset)
+	reset := add("reset NAME", "ada --expires 2h", "Create a one-time password reset link", f.createResetLink)
 	cli.JSONFlag(reset.Flags(), &f.json)
 	reset.Flags().Var(overview.ResetFlag{Lifetime: &f.resetLifetime}, "expires",
 		"how long the link is valid, such as 2h; up to 7d, or 30d for an unclaimed imported account")
@@ -101,14 +101,14 @@ parley user --help).`,
 		"Set a password from a prompt or standard input and sign the user out everywhere", f.passwd)
 	factors := add("reset-factors NAME", "ada", "Reset a user's 2FA and sign them out everywhere", f.resetFactors)
 	factors.Long = overview.ResetFactorsHelp
-	factors.Flags().StringVar(&f.record, "record", "", recordUsage)
+	factors.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	for _, cmd := range []*cobra.Command{passwd, logout, factors} {
 		cmd.Long = cmp.Or(cmd.Long, cmd.Short+".") + "\n\n" + departure.RevocationHelp
 		f.keep.Add(cmd.Flags(), cmd != passwd)
 	}
 	role := add("role NAME admin|member|guest",
-		"ada admin", "Make a user an administrator, a member or a guest", f.role)
-	role.Flags().StringVar(&f.record, "record", "", recordUsage)
+		"ada admin", "Make a user an administrator, a member or a guest", f.setRole)
+	role.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
 	role.Long = role.Short + ".\n\n" + departure.GuestHelp
 	role.Flags().StringSliceVar(&f.rooms, "rooms", nil, departure.RoomsUsage)
 	suspend := add("suspend NAME", "eve", "Sign a user out everywhere and block new sign-ins", f.suspend)
@@ -121,8 +121,8 @@ revoked, and the command shows how to replace each of them.`
 	offboard.Example = "  parleyd user offboard lea --dry-run --data DIR\n  parleyd user offboard lea --to anna --data DIR"
 	f.offboardOptions.AddFlags(offboard.Flags(), "transfer rooms and webhooks to `NAME`")
 	cli.JSONFlag(offboard.Flags(), &f.json)
-	offboard.Flags().StringVar(&f.record, "record", "", recordUsage)
-	release := add("release NAME", "lea", "Allow a deleted account's name to be used again", f.release)
+	offboard.Flags().StringVar(&f.historyFile, "record", "", recordUsage)
+	release := add("release NAME", "lea", "Allow a deleted account's name to be used again", f.releaseName)
 	release.Long = `Allow a deleted account's name to be used again. Unless registration is open, the name is reserved
 so that no one else receives messages meant for that account.`
 	del := add("delete NAME", "eve", "Delete an account and optionally erase its messages", f.delete)
@@ -136,7 +136,7 @@ with --confirm; --yes is not enough. If both a current and a deleted account hav
 you must confirm with NAME:ID.`
 	del.Flags().BoolVar(&f.yes, "yes", false, "skip the confirmation prompt")
 	del.Flags().BoolVar(&f.erases, "erase", false, "also erase the account's messages, reactions and files")
-	del.Flags().StringVar(&f.confirmed, "confirm", "", "with --erase: "+confirmUsage)
+	del.Flags().StringVar(&f.confirmedName, "confirm", "", "with --erase: "+confirmUsage)
 	del.Flags().BoolVar(&f.deleted, "deleted", false,
 		"with --erase: select the most recently deleted, unerased account called NAME, even if the name has been reused")
 	for _, cmd := range []*cobra.Command{unlink, passwd, factors, role, suspend, resume, release, del} {
@@ -163,9 +163,9 @@ func (f *userFlags) printState(err error, name, state string) error {
 
 // printChange prints an account's new state, and what has been paused, held or revoked with its access.
 func (f *userFlags) printChange(name, state string, stopped departure.RevocationEffects) error {
-	defer printStopped(f.io, stopped)
+	defer printRevocationEffects(f.io, stopped)
 	if f.json {
-		return json.NewEncoder(f.io.Out).Encode(withStopped(map[string]any{"v": 1, "name": name}, stopped))
+		return json.NewEncoder(f.io.Out).Encode(withRevocationEffects(map[string]any{"v": 1, "name": name}, stopped))
 	}
 	return f.printState(nil, name, state)
 }
@@ -237,11 +237,12 @@ func (f *userFlags) passwd(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	return f.printChange(args[0], "has a new password and has been signed out everywhere.", effectsOf(stopped, f.data, account.Name))
+	return f.printChange(args[0], "has a new password and has been signed out everywhere.",
+		revocationEffectsOf(stopped, f.data, account.Name))
 }
 
 func (f *userFlags) suspend(ctx context.Context, args []string) error {
-	notes := f.consequenceNotes(ctx, f.tryBelongings(ctx, args[0]), departure.Suspension)
+	notes := f.consequenceNotes(ctx, f.belongingsOrNil(ctx, args[0]), departure.Suspension)
 	_, stopped, err := changeAccess(ctx, f.data, args[0], chat.Suspend{Name: args[0]})
 	if err != nil {
 		return err
@@ -259,7 +260,7 @@ func (f *userFlags) resume(ctx context.Context, args []string) error {
 	return f.printChange(args[0], "can sign in again.", stopped)
 }
 
-func (f *userFlags) release(ctx context.Context, args []string) error {
+func (f *userFlags) releaseName(ctx context.Context, args []string) error {
 	name := strings.ToValidUTF8(args[0], "?")
 	switch did, err := cli.SubmitOperatorCommandResult(ctx, f.data, chat.ReleaseName{Name: name}); {
 	case did.Code == chat.NameTaken:
@@ -282,7 +283,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 	if f.erases {
 		return f.erase(ctx, args[0])
 	}
-	if f.deleted || f.confirmed != "" {
+	if f.deleted || f.confirmedName != "" {
 		return cli.Usage("--confirm and --deleted require --erase; nothing was changed")
 	}
 	account, err := f.find(ctx, args[0])
@@ -290,7 +291,7 @@ func (f *userFlags) delete(ctx context.Context, args []string) error {
 		return err
 	}
 	if account.UID != 0 {
-		f.printNotes(f.consequenceNotes(ctx, f.tryBelongings(ctx, args[0]), departure.Deletion))
+		f.printNotes(f.consequenceNotes(ctx, f.belongingsOrNil(ctx, args[0]), departure.Deletion))
 	}
 	if account.UID != 0 && !f.yes {
 		err = confirmDeletion(ctx, f.io, args[0])

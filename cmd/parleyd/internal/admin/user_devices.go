@@ -22,7 +22,7 @@ func (f *userFlags) readDevices(ctx context.Context, name string) (*replica.Devi
 	return list, cli.ExplainCallError(ctx, f.data, err)
 }
 
-func (f *userFlags) devices(ctx context.Context, args []string) error {
+func (f *userFlags) listDevices(ctx context.Context, args []string) error {
 	list, err := f.readDevices(ctx, args[0])
 	if err != nil {
 		return err
@@ -55,29 +55,29 @@ func (f *userFlags) logout(ctx context.Context, args []string) error {
 		}
 		cmd.Device = d.ID
 	}
-	did, stopped, err := f.endDevices(ctx, cmd)
-	defer printStopped(f.io, stopped)
+	did, stopped, err := f.signOutDevices(ctx, cmd)
+	defer printRevocationEffects(f.io, stopped)
 	switch {
 	case err != nil:
 		return err
 	case f.json:
 		return json.NewEncoder(f.io.Out).Encode(
-			withStopped(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded}, stopped))
+			withRevocationEffects(map[string]any{"v": 1, "name": list.Name, "ended": did.Discarded}, stopped))
 	}
 	_, err = fmt.Fprintln(f.io.Out, overview.SignedOutMessage(did.Discarded))
 	return err
 }
 
-// endDevices submits a forced sign-out, and returns what has stopped with it.
-func (f *userFlags) endDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.RevocationEffects, error) {
+// signOutDevices submits a forced sign-out, and returns what else it has paused or revoked.
+func (f *userFlags) signOutDevices(ctx context.Context, cmd chat.EndDevices) (chat.Result, departure.RevocationEffects, error) {
 	cmd.Keep = f.keep.Keep()
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(cmd)); err != nil {
+	if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(cmd)); err != nil {
 		return chat.Result{}, departure.RevocationEffects{}, err
 	}
 	return changeAccess(ctx, f.data, cmd.Name, cmd)
 }
 
-func (f *userFlags) reset(ctx context.Context, args []string) error {
+func (f *userFlags) createResetLink(ctx context.Context, args []string) error {
 	code, create := trust.NewReset(args[0], time.Duration(f.resetLifetime))
 	link, err := f.createLink(ctx, args[0], code, "", create)
 	if err != nil {

@@ -13,9 +13,9 @@ func (f *userFlags) resetFactors(ctx context.Context, args []string) error {
 	if err := cli.SubmitOperatorCommand(ctx, f.data, chat.ResetFactors{Name: args[0]}); err != nil {
 		return err
 	}
-	_, stopped, err := f.endDevices(ctx, chat.EndDevices{Name: args[0], All: true})
+	_, stopped, err := f.signOutDevices(ctx, chat.EndDevices{Name: args[0], All: true})
 	if err != nil {
-		printStopped(f.io, stopped)
+		printRevocationEffects(f.io, stopped)
 		return err
 	}
 	return f.printChange(args[0], "no longer has 2FA and is signed out everywhere", stopped)

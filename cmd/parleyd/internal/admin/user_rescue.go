@@ -20,7 +20,7 @@ is down or the last administrator has lost their phone. The account's credential
 
 The audit log records both the creation and the use of the link.`
 
-func (f *userFlags) rescue(ctx context.Context, args []string) error {
+func (f *userFlags) createRescueLink(ctx context.Context, args []string) error {
 	name := args[0]
 	life := time.Duration(f.rescueLifetime)
 	if life > time.Duration(chat.MaxRescueLifeNs) {

@@ -14,7 +14,7 @@ import (
 	"parley/linearizability/transcribe"
 )
 
-func (f *userFlags) role(ctx context.Context, args []string) error {
+func (f *userFlags) setRole(ctx context.Context, args []string) error {
 	set := chat.SetRole{Name: args[0], Admin: args[1] == "admin", Guest: args[1] == "guest"}
 	switch {
 	case !overview.IsRole(args[1]):
@@ -32,7 +32,7 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	if f.rooms != nil && !becomesGuest {
 		f.printNotes([]string{account.Name + " is already a guest, so --rooms changes nothing"})
 	}
-	before := f.tryBelongings(ctx, set.Name)
+	before := f.belongingsOrNil(ctx, set.Name)
 	if becomesGuest {
 		kept, err := f.roomsToKeep(ctx, before)
 		if err != nil {
@@ -47,7 +47,7 @@ func (f *userFlags) role(ctx context.Context, args []string) error {
 	}
 	defer f.printNotes(notes)
 	if becomesGuest {
-		stopped.AddLeftRooms(before, f.tryBelongings(ctx, set.Name))
+		stopped.AddLeftRooms(before, f.belongingsOrNil(ctx, set.Name))
 	}
 	return f.printChange(set.Name, "is now a "+args[1]+".", stopped)
 }
@@ -64,7 +64,7 @@ func (f *userFlags) roomsToKeep(ctx context.Context, b *chat.Belongings) ([]stri
 }
 
 func (f *userFlags) submitRole(ctx context.Context, set chat.SetRole) (stopped departure.RevocationEffects, _ error) {
-	if err := recordCall(ctx, f.record, f.data, transcribe.Command(set)); err != nil {
+	if err := recordCall(ctx, f.historyFile, f.data, transcribe.Command(set)); err != nil {
 		return stopped, err
 	}
 	did, stopped, err := changeAccess(ctx, f.data, set.Name, set)

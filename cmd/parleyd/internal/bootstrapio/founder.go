@@ -28,9 +28,9 @@ type Config struct {
 	Log               *slog.Logger
 }
 
-// shell performs the state machine's I/O. It is owned by the goroutine running Wait, and other goroutines use only its
-// Config and channels.
-type shell struct {
+// founderRunner performs the state machine's I/O. It is owned by the goroutine running Wait, and other goroutines use
+// only its Config and channels.
+type founderRunner struct {
 	Config
 	record  founderRecord
 	machine bootstrap.Machine
@@ -58,7 +58,7 @@ func Wait(ctx context.Context, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	s := &shell{Config: cfg, record: record, started: time.Now(), calls: make(chan incomingCall),
+	s := &founderRunner{Config: cfg, record: record, started: time.Now(), calls: make(chan incomingCall),
 		rounds: make(chan []reply, 1)}
 	s.machine = bootstrap.New(
 		bootstrap.Config{Place: s.founderIndex(), Founders: len(cfg.Founders), Cluster: cfg.Birth.Token()}, record.State)
@@ -72,7 +72,7 @@ func Wait(ctx context.Context, cfg Config) error {
 
 func (c *Config) founderIndex() int { return slices.Index(c.Founders, c.Advertise) }
 
-func (s *shell) run(ctx context.Context) (err error) {
+func (s *founderRunner) run(ctx context.Context) (err error) {
 	ticker := time.NewTicker(250 * time.Millisecond)
 	defer ticker.Stop()
 	for err == nil && ctx.Err() == nil && !isComplete(s.Dir) {
@@ -82,7 +82,7 @@ func (s *shell) run(ctx context.Context) (err error) {
 		case replies := <-s.rounds:
 			s.lastRoundDuration = time.Since(s.roundStartedAt)
 			s.logWaitReason(s.waitReason(replies))
-			_, err = s.step(ctx, answersOf(replies))
+			_, err = s.step(ctx, responsesOf(replies))
 		case c := <-s.calls:
 			var answer bootstrap.Response
 			answer, err = s.step(ctx, c.request)
@@ -93,7 +93,7 @@ func (s *shell) run(ctx context.Context) (err error) {
 	return err
 }
 
-func (s *shell) tick(ctx context.Context) error {
+func (s *founderRunner) tick(ctx context.Context) error {
 	// The only initial server of a cluster never presents the shared bootstrap secret to a peer, but must still have
 	// one.
 	if len(s.Founders) == 1 {
@@ -106,7 +106,7 @@ func (s *shell) tick(ctx context.Context) error {
 	return err
 }
 
-func (s *shell) step(ctx context.Context, in bootstrap.Input) (bootstrap.Response, error) {
+func (s *founderRunner) step(ctx context.Context, in bootstrap.Input) (bootstrap.Response, error) {
 	var out bootstrap.Output
 	s.machine.Step(time.Since(s.started), in, &out)
 	switch {
@@ -126,7 +126,7 @@ func (s *shell) step(ctx context.Context, in bootstrap.Input) (bootstrap.Respons
 	return out.Response, nil
 }
 
-func (s *shell) create(token string) error {
+func (s *founderRunner) create(token string) error {
 	birth, err := serverdir.ParseToken(token)
 	if err != nil {
 		return fmt.Errorf("read the first founder's cluster: %w", err)
@@ -147,7 +147,7 @@ func isComplete(dir string) bool {
 }
 
 // logWaitReason logs why the founder is waiting, whenever the reason changes and otherwise once a minute.
-func (s *shell) logWaitReason(why string) {
+func (s *founderRunner) logWaitReason(why string) {
 	if why != "" && (why != s.loggedReason || time.Since(s.loggedAt) > time.Minute) {
 		s.Log.Warn("waiting to create or join a cluster", "why", why)
 		s.loggedReason = why
@@ -157,7 +157,7 @@ func (s *shell) logWaitReason(why string) {
 
 // waitReason explains why a round of the bootstrap protocol didn't create a cluster, or returns "" if the replies show
 // no reason.
-func (s *shell) waitReason(replies []reply) (why string) {
+func (s *founderRunner) waitReason(replies []reply) (why string) {
 	first := s.record.Volume
 	if s.founderIndex() != 0 {
 		first = replies[0].Volume

@@ -61,7 +61,7 @@ type reply struct {
 	err     error             // why there was no response
 }
 
-func answersOf(replies []reply) (answers bootstrap.Responses) {
+func responsesOf(replies []reply) (answers bootstrap.Responses) {
 	for _, r := range replies {
 		answers = append(answers, r.Response)
 	}
@@ -171,7 +171,7 @@ type incomingCall struct {
 	answer  chan bootstrap.Response // capacity 1
 }
 
-func (s *shell) accept(ctx context.Context, l net.Listener) {
+func (s *founderRunner) accept(ctx context.Context, l net.Listener) {
 	busy := make(chan struct{}, maxConcurrentCalls)
 	for {
 		conn, err := l.Accept()
@@ -189,7 +189,7 @@ func (s *shell) accept(ctx context.Context, l net.Listener) {
 	}
 }
 
-func (s *shell) serveConn(ctx context.Context, raw net.Conn) {
+func (s *founderRunner) serveConn(ctx context.Context, raw net.Conn) {
 	ctx, stop := context.WithTimeout(ctx, callTimeout)
 	defer stop()
 	context.AfterFunc(ctx, func() { _ = raw.Close() })

@@ -16,18 +16,18 @@ const UnknownMajorityRemedy = "If most servers are permanently lost, see docs/op
 
 // UnconfirmedHint is the hint for a change that the server in data could not complete in time.
 func UnconfirmedHint(ctx context.Context, data string) string {
-	return undecidedRemedy(askMembers(ctx, data))
+	return unknownOutcomeRemedy(askMembers(ctx, data))
 }
 
-func undecidedRemedy(replies []*wire.StatusReply) string {
+func unknownOutcomeRemedy(replies []*wire.StatusReply) string {
 	if slices.ContainsFunc(replies, func(r *wire.StatusReply) bool { return r.GetLeader() != 0 }) {
 		return "the cluster has a leader, so check the other servers with parleyd status, and run this command again"
 	}
 	return "if parleyd status shows a leader, the cluster is only slow: run this command again. Otherwise, parleyd members shows which servers are missing. " + UnknownMajorityRemedy
 }
 
-// RecoverCommand returns the shell command that recovers the cluster from this server, outside a pod. It is only for a
-// standby, whose hint first has the operator check its only voter.
+// RecoverCommand returns the shell command that recovers the cluster from this server, outside a pod. Use it only in
+// the hint for a standby, which first tells the operator to check the cluster's only voter.
 func (d ServerDir) RecoverCommand() string {
 	return Either(d.Service, AsService, "") + "parleyd recover --data " + shell.Path(d.path)
 }

@@ -19,7 +19,7 @@ func TestHintsNeverSuggestRecover(t *testing.T) {
 		"a firewall hides the rest": {[]*wire.StatusReply{{}, nil, nil}, UnknownMajorityRemedy},
 		"no server was contacted":   {nil, UnknownMajorityRemedy},
 	} {
-		if hint := undecidedRemedy(c.replies); strings.Contains(hint, "recover") || !strings.Contains(hint, c.want) {
+		if hint := unknownOutcomeRemedy(c.replies); strings.Contains(hint, "recover") || !strings.Contains(hint, c.want) {
 			t.Errorf("%s: %s", name, hint)
 		}
 	}

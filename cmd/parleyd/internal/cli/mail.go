@@ -12,7 +12,7 @@ import (
 // ErrMailUnconfirmed explains why a restored cluster sends no email.
 var ErrMailUnconfirmed = errors.New("this cluster sends no email until its restore is confirmed")
 
-// QueryMail is operator.QueryMail with exit codes and hints.
+// AskMail is like operator.QueryMail, but adds an exit code and a hint to any error.
 func AskMail(ctx context.Context, data string, request *wire.MailRequest) (chat.MailRelay, *wire.MailReply, error) {
 	if data == "" {
 		return chat.MailRelay{}, nil, ErrNoData

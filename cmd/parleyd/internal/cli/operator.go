@@ -20,7 +20,8 @@ func SubmitOperatorCommand(ctx context.Context, data string, cmd chat.Command) e
 	return err
 }
 
-// SubmitOperatorCommandResult is like Operate, but also returns the command's result, even if the command was rejected.
+// SubmitOperatorCommandResult is like SubmitOperatorCommand, but also returns the command's result, even if the command
+// was rejected.
 func SubmitOperatorCommandResult(ctx context.Context, data string, cmd chat.Command) (did chat.Result, err error) {
 	err = AskServer(ctx, data, func(ctx context.Context) error {
 		did, err = operator.Operate(ctx, data, cmd)

@@ -44,7 +44,7 @@ func SplitInput(ctx context.Context, in io.Reader, marks ...string) (text []byte
 	done := make(chan parts, 1)
 	// The read can't be cancelled, so this goroutine may live until the process exits.
 	go func() {
-		text, rest, err := split(in, marks)
+		text, rest, err := splitAtMark(in, marks)
 		done <- parts{text, rest, err}
 	}()
 	select {
@@ -55,7 +55,7 @@ func SplitInput(ctx context.Context, in io.Reader, marks ...string) (text []byte
 	}
 }
 
-func split(in io.Reader, marks []string) (text []byte, rest io.Reader, err error) {
+func splitAtMark(in io.Reader, marks []string) (text []byte, rest io.Reader, err error) {
 	for len(text) < maxLeadingText {
 		chunk, err := bounded.Head(in, 1<<20)
 		if err != nil {

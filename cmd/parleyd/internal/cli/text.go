@@ -18,14 +18,14 @@ func Either(yes bool, a, b string) string {
 	return b
 }
 
-// The commands' names for the functions of package textformat.
+// These are short names for the functions of package textformat.
 var (
 	OneLine       = textformat.OneLine
 	CountOfFiles  = textformat.Files
 	AmountOfFiles = textformat.FilesAndBytes
 )
 
-// Note prints a note. A fragment follows the program's name, whereas a sentence or a list item stands alone.
+// Note prints a note. It prefixes a sentence fragment with the program's name, but not a full sentence or a list item.
 func Note(w io.Writer, note string) {
 	first, _ := utf8.DecodeRuneInString(note)
 	if !unicode.IsUpper(first) && first != ' ' && !strings.HasSuffix(note, ".") {

@@ -11,14 +11,14 @@ import (
 	"parley/realnet/client"
 )
 
-// writeMorning posts recent activity of every kind for the visitor to find. No user exceeds send-burst, so nothing is
-// rate-limited.
-func (t *team) writeMorning() {
+// postRecentActivity posts recent activity of every kind for the visitor to find. No user exceeds send-burst, so
+// nothing is rate-limited.
+func (t *team) postRecentActivity() {
 	ada := t.signIn(visitor)
 	nora := t.signIn("nora")
 	kwame := t.signIn("kwame")
 	maxi := t.signIn("maximiliane")
-	for _, mark := range t.marks {
+	for _, mark := range t.readMarks {
 		ada.do(mark)
 	}
 	nora.do(chat.SetRoomOption{Room: chat.Where{Name: "#announcements"}, Option: chat.OwnersOnly, On: true})
@@ -44,7 +44,7 @@ func (t *team) writeMorning() {
 	for _, p := range []person{ada, nora, kwame, maxi} {
 		p.do(chat.Logout{})
 		if p.client != nil {
-			t.check("sign out", p.client.Close())
+			t.recordError("sign out", p.client.Close())
 		}
 	}
 }
@@ -91,7 +91,7 @@ func (t *team) signIn(name string) person {
 	rand.Read(cfg.Device[:])
 	rand.Read(cfg.Secret[:])
 	c, err := client.New(cfg)
-	t.check("connect", err)
+	t.recordError("connect", err)
 	p := person{t, c}
 	p.do(chat.Login{Name: name, Token: sha256.Sum256(cfg.Secret[:]), Label: "sample"}, t.password)
 	return p
@@ -106,7 +106,7 @@ func (p person) do(cmd chat.Command, passwords ...string) uint64 {
 	if reply.Code != "" {
 		err = cmp.Or(err, errors.New(reply.Code))
 	}
-	p.check(chat.InfoOf(cmd).Name, err)
+	p.recordError(chat.InfoOf(cmd).Name, err)
 	return reply.Result.Seq
 }
 
@@ -126,6 +126,6 @@ func (p person) share(to, text, name string, content []byte) uint64 {
 	}
 	file, err := p.client.Upload(p.ctx,
 		client.Upload{Name: name, Size: int64(len(content)), Content: bytes.NewReader(content)})
-	p.check("upload "+name, err)
+	p.recordError("upload "+name, err)
 	return p.do(client.Attach(chat.Send{To: to, Body: text}, file))
 }

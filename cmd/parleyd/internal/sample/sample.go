@@ -41,9 +41,9 @@ type team struct {
 	random   *rand.Rand
 	err      error
 
-	people []chat.UID // the visitor is first
-	alerts chat.UID
-	marks  []chat.MarkRead // the visitor's read marks
+	people    []chat.UID // the visitor is first
+	alertsUID chat.UID
+	readMarks []chat.MarkRead // the visitor's read marks
 }
 
 // Fill creates the sample team through the server that is running in dir. It returns sign-in instructions.
@@ -72,13 +72,13 @@ func Fill(ctx context.Context, dir string) (signIn string, err error) {
 		t.addRoom(i, lines(room))
 		progress.From(ctx).Add(1)
 	}
-	t.writeMorning()
+	t.postRecentActivity()
 	return signIn, t.err
 }
 
 func lines(text string) []string { return strings.Split(strings.TrimSpace(text), "\n") }
 
-func (t *team) check(doing string, err error) {
+func (t *team) recordError(doing string, err error) {
 	if t.err == nil && err != nil {
 		t.err = fmt.Errorf("%s: %w", doing, err)
 	}
@@ -89,7 +89,7 @@ func (t *team) operate(cmd chat.Command) chat.Result {
 		return chat.Result{}
 	}
 	r, err := t.cluster.Operate(t.ctx, cmd)
-	t.check(chat.InfoOf(cmd).Name, err)
+	t.recordError(chat.InfoOf(cmd).Name, err)
 	return r
 }
 
@@ -98,7 +98,7 @@ func (t *team) setName() {
 	for {
 		_, err := t.cluster.Operate(t.ctx, chat.Set{Name: "team-name", Value: "Lantern Maps"})
 		if err == nil || t.ctx.Err() != nil {
-			t.check("wait for the cluster", err)
+			t.recordError("wait for the cluster", err)
 			return
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -112,11 +112,11 @@ func (t *team) addPeople() {
 			Title: titles[i%len(titles)]}
 		t.people = append(t.people, t.operate(account).UID)
 		if t.err == nil && t.password != "" { // otherwise the web app shows the account as unclaimed
-			t.check("set a password", operator.ResetPassword(t.ctx, t.dir, name, t.password))
+			t.recordError("set a password", operator.ResetPassword(t.ctx, t.dir, name, t.password))
 		}
 		progress.From(t.ctx).Add(1)
 	}
-	t.alerts = t.operate(chat.ImportAccount{Source: "sample monitor", Name: "monitor", Role: chat.AsLabel}).UID
+	t.alertsUID = t.operate(chat.ImportAccount{Source: "sample monitor", Name: "monitor", Role: chat.AsLabel}).UID
 	t.operate(chat.SetRole{Name: visitor, Admin: true})
 }
 
@@ -140,7 +140,7 @@ func (t *team) addRoom(place int, paragraph []string) {
 	messages := t.history(id, name, others, paragraph[1:])
 	if t.err == nil {
 		_, err := t.cluster.Messages(t.ctx, messages)
-		t.check("fill "+name, err)
+		t.recordError("fill "+name, err)
 	}
 	room := chat.FinishImport{Conversation: id, Name: name, Topic: topic, Members: others,
 		Owners: []chat.UID{others[0]}}
@@ -153,7 +153,7 @@ func (t *team) addRoom(place int, paragraph []string) {
 	t.operate(room)
 	if place < roomsWithUnread {
 		read := max(0, len(messages)-9-t.random.IntN(6))
-		t.marks = append(t.marks, chat.MarkRead{In: chat.Where{ID: id}, Seq: uint64(read), Back: true})
+		t.readMarks = append(t.readMarks, chat.MarkRead{In: chat.Where{ID: id}, Seq: uint64(read), Back: true})
 	}
 	if name == "#announcements" {
 		t.operate(chat.SetRoomOption{Room: chat.Where{ID: id}, Option: chat.AutoJoin, On: true})
@@ -175,7 +175,7 @@ func (t *team) history(
 				Date: date.Add(time.Duration(3*j) * time.Minute).UnixMilli()}
 			switch {
 			case name == "#alerts":
-				m.Author = t.alerts
+				m.Author = t.alertsUID
 			case name == "#announcements":
 				m.Author = authors[0]
 			case isThread && j == 0:

@@ -15,12 +15,12 @@ type devSummary struct {
 	out     io.Writer
 	servers int
 
-	mu     sync.Mutex
-	phase  devPhase
-	leader string
-	term   uint64          // the leader's term
-	index  uint64          // log index of the last account event shown
-	linked map[string]bool // whether each server is reachable by its peers; absent until first contact
+	mu          sync.Mutex
+	phase       devPhase
+	leader      string
+	term        uint64          // the leader's term
+	index       uint64          // log index of the last account event shown
+	isReachable map[string]bool // whether each server is reachable by its peers; absent until first contact
 }
 
 type devPhase int
@@ -44,7 +44,7 @@ var accountEvents = map[string]string{
 }
 
 func newDevSummary(out io.Writer, servers int) *devSummary {
-	return &devSummary{out: out, servers: servers, linked: map[string]bool{}}
+	return &devSummary{out: out, servers: servers, isReachable: map[string]bool{}}
 }
 
 // setPhase advances the summary to the next phase. It does nothing if s is nil.
@@ -103,19 +103,19 @@ func (s *devSummary) printLeader() {
 }
 
 func (s *devSummary) peerLinked(server string) {
-	if linked, met := s.linked[server]; met && !linked {
+	if linked, met := s.isReachable[server]; met && !linked {
 		s.printf("%s  is back", server)
 	}
-	s.linked[server] = true
+	s.isReachable[server] = true
 }
 
 func (s *devSummary) peerLost(server string) {
-	if !s.linked[server] {
+	if !s.isReachable[server] {
 		return
 	}
-	s.linked[server] = false
+	s.isReachable[server] = false
 	left := s.servers
-	for _, linked := range s.linked {
+	for _, linked := range s.isReachable {
 		if !linked {
 			left--
 		}

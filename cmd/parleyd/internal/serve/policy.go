@@ -54,8 +54,8 @@ func (p *policyFlags) add(cmd *cobra.Command) {
 	p.flags = f
 }
 
-// selectDefaults selects the team defaults if other machines can reach the new cluster, either at the members' addresses
-// or, with isPublished, in another way. A classroom without passwords keeps its own defaults.
+// selectDefaults selects the team defaults if other machines can reach the new cluster, either at the members'
+// addresses or, if isPublished is set, in another way. A cluster with --auth open keeps the classroom defaults.
 func (p *policyFlags) selectDefaults(members []serverdir.Member, isPublished bool) {
 	isPublic := func(m serverdir.Member) bool { return !exposure.IsLocal(m.Address) }
 	if p.auth != "open" && (isPublished || slices.ContainsFunc(members, isPublic)) {
@@ -63,7 +63,7 @@ func (p *policyFlags) selectDefaults(members []serverdir.Member, isPublished boo
 	}
 }
 
-// chosen returns the value of serverdir.Birth.Chosen.
+// chosen returns the settings that the operator has chosen explicitly, for serverdir.Birth.Chosen.
 func (p *policyFlags) chosen() (names []string) {
 	if p.flags.Changed(exposure.Registration) && p.registration == "open" {
 		names = append(names, exposure.Registration)

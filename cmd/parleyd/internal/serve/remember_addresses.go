@@ -36,14 +36,14 @@ type addressMemory struct {
 	flags *pflag.FlagSet
 	data  string
 
-	given        setup.Remembered // flags on the command line; an empty value clears the flag
-	stored       setup.Remembered // flags remembered from earlier starts
+	givenFlags   setup.Remembered // flags on the command line; an empty value clears the flag
+	storedFlags  setup.Remembered // flags remembered from earlier starts
 	changes      setup.Remembered // updates to store
 	listenErrors map[string]error // why listening failed, by flag name
 	readErr      error            // why the stored flags couldn't be read
 
-	withoutProxy []string // web flags skipped in this run because they need --web-proxy
-	webErr       error    // why all remembered web flags are ignored in this run
+	flagsNeedingProxy []string // web flags skipped in this run because they need --web-proxy
+	webErr            error    // why all remembered web flags are ignored in this run
 }
 
 func (m *addressMemory) value(name string) string {
@@ -64,25 +64,25 @@ func (m *addressMemory) setFlags(values setup.Remembered, names ...string) {
 
 // readCommandLine records which address flags were passed on the command line. Calls after the first do nothing.
 func (m *addressMemory) readCommandLine() error {
-	if m.given != nil {
+	if m.givenFlags != nil {
 		return nil
 	}
-	m.given = setup.Remembered{}
+	m.givenFlags = setup.Remembered{}
 	for _, name := range setup.AddressFlags {
 		switch value := m.value(name); {
 		case !m.flags.Changed(name), name == "listen" && value == "":
 		case name == "listen":
-			m.given[name] = value
+			m.givenFlags[name] = value
 		case value == "", value == setup.Default, value == setup.Off && !slices.Contains(setup.PortFlags, name):
-			m.given[name] = ""
+			m.givenFlags[name] = ""
 		case name == "web-cert" || name == "web-key":
 			whole, err := setup.Absolute(value)
 			if err != nil {
 				return cli.Usage("--%s: %v", name, err)
 			}
-			m.given[name] = whole
+			m.givenFlags[name] = whole
 		default:
-			m.given[name] = value
+			m.givenFlags[name] = value
 		}
 	}
 	return nil
@@ -94,12 +94,12 @@ func (m *addressMemory) apply(data string, checkPage func() error) error {
 		return err
 	}
 	m.data = data
-	m.changes = m.given.With(nil)
+	m.changes = m.givenFlags.With(nil)
 	m.listenErrors = map[string]error{}
-	m.stored, m.readErr = setup.Recall(data)
+	m.storedFlags, m.readErr = setup.Recall(data)
 	m.chooseListen()
-	m.setFlags(m.stored.With(m.changes), setup.AddressFlags...)
-	if home, err := serverdir.LoadHome(data); err == nil && m.given["listen"] == setup.Default {
+	m.setFlags(m.storedFlags.With(m.changes), setup.AddressFlags...)
+	if home, err := serverdir.LoadHome(data); err == nil && m.givenFlags["listen"] == setup.Default {
 		m.setFlags(setup.Remembered{"listen": m.advertised(home)}, "listen")
 	}
 	return m.chooseWebFlags(checkPage)
@@ -115,12 +115,12 @@ func (m *addressMemory) chooseListen() {
 		return // starting the server reports the error
 	}
 	advertised := m.advertised(home)
-	listen := m.given["listen"]
+	listen := m.givenFlags["listen"]
 	if listen == setup.Default {
 		listen = advertised
 	}
 	switch {
-	case listen == "" && m.stored[listenFor] == advertised:
+	case listen == "" && m.storedFlags[listenFor] == advertised:
 	case listen == "" || listen == home.ListenFor(advertised):
 		m.changes["listen"] = ""
 		m.changes[listenFor] = ""
@@ -137,12 +137,12 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 		m.setFlags(values, setup.WebFlags...)
 		return check()
 	}
-	m.withoutProxy = nil
+	m.flagsNeedingProxy = nil
 	m.webErr = nil
 	m.forgetDependents()
-	alone := try(m.given)
-	switch web := m.stored.With(m.given)["web"]; {
-	case web == setup.Off && (m.given["web"] == setup.Off || !m.hasWebFlags()):
+	alone := try(m.givenFlags)
+	switch web := m.storedFlags.With(m.givenFlags)["web"]; {
+	case web == setup.Off && (m.givenFlags["web"] == setup.Off || !m.hasWebFlags()):
 		// With the web app off, the other web flags aren't validated, so they can be cleared but not stored.
 		for _, name := range setup.WebFlags[1:] {
 			if m.changes[name] != "" {
@@ -150,17 +150,17 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 			}
 		}
 		return try(setup.Remembered{"web": setup.Off})
-	case m.given["web"] != "" && alone == nil:
+	case m.givenFlags["web"] != "" && alone == nil:
 		// A valid command line with --web replaces the whole web configuration, as it did in version 0.2.
 		m.forget(setup.WebFlags...)
 		return nil
 	case web == setup.Off: // other web flags turn the web app back on
 		m.forget("web")
 	}
-	err := try(m.applicable())
-	if _, keyGiven := m.given["web-key"]; err != nil && m.given["web-cert"] != "" && !keyGiven && alone == nil {
+	err := try(m.applicableFlags())
+	if _, keyGiven := m.givenFlags["web-key"]; err != nil && m.givenFlags["web-cert"] != "" && !keyGiven && alone == nil {
 		m.forget("web-key") // the new certificate file includes its key
-		err = try(m.applicable())
+		err = try(m.applicableFlags())
 	}
 	switch {
 	case err == nil || !slices.ContainsFunc(setup.WebFlags, m.isRemembered):
@@ -169,27 +169,27 @@ func (m *addressMemory) chooseWebFlags(check func() error) error {
 		return cli.Fail(cli.ExitUsage, err, m.webFlagsHint())
 	}
 	m.webErr = err
-	return try(m.given)
+	return try(m.givenFlags)
 }
 
 func (m *addressMemory) behindProxy() bool { return m.flags.Changed("web-proxy") }
 
 func (m *addressMemory) hasWebFlags() bool {
-	return slices.ContainsFunc(setup.WebFlags, func(name string) bool { return m.given[name] != "" })
+	return slices.ContainsFunc(setup.WebFlags, func(name string) bool { return m.givenFlags[name] != "" })
 }
 
 // forget drops the remembered values of the named flags, keeping only what the command line specifies.
 func (m *addressMemory) forget(names ...string) {
 	for _, name := range names {
-		m.changes[name] = m.given[name]
+		m.changes[name] = m.givenFlags[name]
 	}
 }
 
 // forgetDependents drops remembered flags that depend on a flag that is being turned off.
 func (m *addressMemory) forgetDependents() {
 	turnedOff := func(name string) bool {
-		value, named := m.given[name]
-		return named && value == "" && m.stored[name] != ""
+		value, named := m.givenFlags[name]
+		return named && value == "" && m.storedFlags[name] != ""
 	}
 	if turnedOff("web-url") {
 		m.forget("web-name")
@@ -197,28 +197,29 @@ func (m *addressMemory) forgetDependents() {
 	if turnedOff("web-cert") {
 		m.forget("web-key", "web-name")
 		if !m.behindProxy() {
-			m.forget(m.needingTLS()...)
+			m.forget(m.flagsNeedingTLS()...)
 		}
 	}
 }
 
-// needingTLS returns the remembered flags that are invalid without a certificate or a proxy.
-func (m *addressMemory) needingTLS() []string {
+// flagsNeedingTLS returns the remembered flags that are invalid without a certificate or a proxy.
+func (m *addressMemory) flagsNeedingTLS() []string {
 	return slices.DeleteFunc([]string{"web", "web-url"}, func(name string) bool {
-		return !m.isRemembered(name) || (name == "web" && (m.stored[name] == setup.Off || realnet.IsLoopbackAddress(m.stored[name])))
+		return !m.isRemembered(name) ||
+			(name == "web" && (m.storedFlags[name] == setup.Off || realnet.IsLoopbackAddress(m.storedFlags[name])))
 	})
 }
 
-// applicable returns the flag values that are compatible with the presence or absence of --web-proxy in this run. The
-// other values stay remembered.
-func (m *addressMemory) applicable() setup.Remembered {
-	values := m.stored.With(m.changes)
+// applicableFlags returns the flag values that are compatible with the presence or absence of --web-proxy in this run.
+// The other values stay remembered.
+func (m *addressMemory) applicableFlags() setup.Remembered {
+	values := m.storedFlags.With(m.changes)
 	switch {
 	case m.behindProxy():
-		values["web-name"] = m.given["web-name"]
+		values["web-name"] = m.givenFlags["web-name"]
 	case values["web-cert"] == "":
-		m.withoutProxy = m.needingTLS()
-		for _, name := range m.withoutProxy {
+		m.flagsNeedingProxy = m.flagsNeedingTLS()
+		for _, name := range m.flagsNeedingProxy {
 			values[name] = ""
 		}
 	}
@@ -228,14 +229,14 @@ func (m *addressMemory) applicable() setup.Remembered {
 // isRemembered reports whether a flag's value comes from an earlier start.
 func (m *addressMemory) isRemembered(name string) bool {
 	_, changed := m.changes[name]
-	return !changed && m.stored[name] != ""
+	return !changed && m.storedFlags[name] != ""
 }
 
 // formatFlags formats those of the named flags that are remembered as command-line arguments.
 func (m *addressMemory) formatFlags(names ...string) (line string) {
 	for _, name := range names {
 		if m.isRemembered(name) {
-			line += cli.Either(line == "", "", " ") + "--" + name + " " + shell.Word(m.stored[name])
+			line += cli.Either(line == "", "", " ") + "--" + name + " " + shell.Word(m.storedFlags[name])
 		}
 	}
 	return line
@@ -286,7 +287,7 @@ func (m *addressMemory) save(complain func(text string, err error)) (saved setup
 			continue
 		case m.isRemembered(name):
 			complain(fmt.Sprintf("%s is remembered from an earlier start, but doesn't work. To clear it, start the server once with %s",
-				m.formatFlags(name), howToClear(name, m.stored[name])), err)
+				m.formatFlags(name), howToClear(name, m.storedFlags[name])), err)
 			continue
 		default:
 			complain(fmt.Sprintf("--%s %s doesn't work, so it is not remembered", name, shell.Word(m.value(name))), err)
@@ -323,17 +324,17 @@ func (m *addressMemory) keep(ctx context.Context, server *realnet.Server, log *s
 		switch {
 		case m.isRemembered(name):
 			log.Info("using a flag remembered from an earlier start",
-				"flag", m.formatFlags(name), "to_clear", howToClear(name, m.stored[name]))
+				"flag", m.formatFlags(name), "to_clear", howToClear(name, m.storedFlags[name]))
 		case value != "":
 			log.Info("remembered a flag for later starts",
 				"flag", "--"+name+" "+shell.Word(value), "to_clear", howToClear(name, value))
-		case changed && m.stored[name] != "":
-			log.Info("cleared a remembered flag", "flag", "--"+name+" "+shell.Word(m.stored[name]))
+		case changed && m.storedFlags[name] != "":
+			log.Info("cleared a remembered flag", "flag", "--"+name+" "+shell.Word(m.storedFlags[name]))
 		}
 	}
-	if len(m.withoutProxy) > 0 {
+	if len(m.flagsNeedingProxy) > 0 {
 		log.Warn("the web app is reachable only from this machine, because --web-proxy is never remembered. Pass it at every start, or clear the flags that require it: --web default --web-url off",
-			"ignored", m.formatFlags(m.withoutProxy...))
+			"ignored", m.formatFlags(m.flagsNeedingProxy...))
 	}
 }
 
@@ -344,8 +345,8 @@ func (m *addressMemory) warning(serve func(context.Context, *realnet.Gateway)) f
 	switch {
 	case m.webErr != nil:
 		text = fmt.Sprintf("the web app is ignoring its remembered flags: %v. %s", m.webErr, m.webFlagsHint())
-	case len(m.withoutProxy) > 0 && serve != nil:
-		text = "the proxy cannot reach the web app, because " + m.formatFlags(m.withoutProxy...) + " requires --web-proxy. Pass it at every start. If there is no longer a proxy, start the server once with --web default --web-url off"
+	case len(m.flagsNeedingProxy) > 0 && serve != nil:
+		text = "the proxy cannot reach the web app, because " + m.formatFlags(m.flagsNeedingProxy...) + " requires --web-proxy. Pass it at every start. If there is no longer a proxy, start the server once with --web default --web-url off"
 	default:
 		return serve
 	}
@@ -374,7 +375,7 @@ func (m *addressMemory) leave(ctx context.Context, complain func(text string, er
 // Otherwise it returns "".
 func (m *addressMemory) listenRemedy() string {
 	home, err := serverdir.LoadHome(m.data)
-	if err != nil || m.given["listen"] != "" {
+	if err != nil || m.givenFlags["listen"] != "" {
 		return ""
 	}
 	advertised := m.advertised(home)

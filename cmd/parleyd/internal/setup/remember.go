@@ -25,7 +25,7 @@ const (
 	Default = remembered.Default
 )
 
-// The commands' names for the functions of package remembered.
+// These are short names for the functions of package remembered.
 var (
 	RememberedFile = remembered.File
 	Recall         = remembered.Load

@@ -226,11 +226,11 @@ func (r *exportRows) messages(
 }
 
 func (r *exportRows) fetch(ranges []row.Range) ([]row.Row, error) {
-	sets, err := r.fetchSets(ranges)
+	sets, err := r.fetchRowSets(ranges)
 	return slices.Concat(sets...), err
 }
 
-func (r *exportRows) fetchSets(ranges []row.Range) ([][]row.Row, error) {
+func (r *exportRows) fetchRowSets(ranges []row.Range) ([][]row.Row, error) {
 	rows, err := r.store.Rows(ranges)
 	return rows.Sets, err
 }

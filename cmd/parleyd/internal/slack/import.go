@@ -169,7 +169,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 		}
 		return confirm(ctx, f.io, q.Text, f.yes)
 	}
-	options.MakesPrivate = func(room string) (bool, error) { return f.makesPrivate(ctx, room) }
+	options.MakesPrivate = func(room string) (bool, error) { return f.shouldMakeRoomPrivate(ctx, room) }
 	source, err := f.openExport(ctx, path)
 	if err != nil {
 		return err
@@ -224,11 +224,11 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	default:
 		err = result.print(f.io.Out, site.OpenAuth)
 	}
-	return cmp.Or(err, result.shortfall())
+	return cmp.Or(err, result.incompleteImportError())
 }
 
-// shortfall returns an error if the cluster is missing something that the operator asked for.
-func (r importResult) shortfall() error {
+// incompleteImportError returns an error if the cluster is missing something that the operator asked for.
+func (r importResult) incompleteImportError() error {
 	switch {
 	case r.onlyVerified && len(r.Lost) > 0:
 		return cli.Fail(cli.ExitNo, errors.New("the cluster is missing part of the export"),
@@ -260,8 +260,9 @@ func confirm(ctx context.Context, io cli.Stdio, warning string, yes bool) error 
 	return err
 }
 
-// makesPrivate decides about a public room whose channel is missing from a later export.
-func (f *importFlags) makesPrivate(ctx context.Context, room string) (bool, error) {
+// shouldMakeRoomPrivate decides whether to make a public room private because its channel is missing from a later
+// export.
+func (f *importFlags) shouldMakeRoomPrivate(ctx context.Context, room string) (bool, error) {
 	if f.absent != "" || f.dryRun {
 		return f.absent == "private", nil
 	}
@@ -284,10 +285,10 @@ func (f *importFlags) options(ctx context.Context, export string) (o importer.Op
 	if f.absent != "" && f.absent != "private" && f.absent != "public" {
 		return o, cli.Usage("--absent-channels must be private or public, not %q", f.absent)
 	}
-	if err := f.parseAnswers(&o); err != nil {
+	if err := f.parseRenamedAndRemoved(&o); err != nil {
 		return o, err
 	}
-	o.Erased = f.allErased
+	o.Erased = f.areNamesakesErased
 	o.WithDeletedRooms = f.withDeleted
 	if f.download {
 		o.Download = http.DefaultTransport
@@ -310,9 +311,9 @@ func (f *importFlags) options(ctx context.Context, export string) (o importer.Op
 	return o, nil
 }
 
-// allErased reports whether no deleted account with this name remains to be erased. The cluster exposes nothing more
-// specific about deleted accounts.
-func (f *importFlags) allErased(ctx context.Context, name string) (bool, error) {
+// areNamesakesErased reports whether no deleted account with this name remains to be erased. The cluster exposes
+// nothing more specific about deleted accounts.
+func (f *importFlags) areNamesakesErased(ctx context.Context, name string) (bool, error) {
 	ctx, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	_, err := operator.PreviewErasure(ctx, f.data,

@@ -29,7 +29,7 @@ func (f *importFlags) setUpClaims(ctx context.Context, cluster *realnet.Import, 
 	if f.claimByEmail {
 		r.Claimable, err = storeAddresses(ctx, cluster, r.Accounts)
 	}
-	waiting := r.needInvites()
+	waiting := r.accountsNeedingInvites()
 	if err == nil && f.emailInvites {
 		waiting, err = r.queueInvites(ctx, cluster)
 	}
@@ -39,9 +39,9 @@ func (f *importFlags) setUpClaims(ctx context.Context, cluster *realnet.Import, 
 	return err
 }
 
-// needInvites returns the unclaimed accounts that can't be claimed by email address, plus all unclaimed guests, who
-// rarely have an account at the identity provider.
-func (r *importResult) needInvites() []importer.Account {
+// accountsNeedingInvites returns the unclaimed accounts that can't be claimed by email address, plus all unclaimed
+// guests, who rarely have an account at the identity provider.
+func (r *importResult) accountsNeedingInvites() []importer.Account {
 	return slices.DeleteFunc(slices.Clone(r.Accounts), func(a importer.Account) bool {
 		_, claimable := slices.BinarySearch(r.Claimable, a.Name)
 		return !a.Unclaimed || (claimable && a.Role != "guest")

@@ -30,7 +30,7 @@ func (f *importFlags) checkEmailInvites(ctx context.Context, site chat.ImportSit
 // splitByAddress divides the accounts that need an invite into those with a valid address of their own and the rest.
 func (r *importResult) splitByAddress() (reachable, rest []importer.Account) {
 	addresses := uniqueAddresses(r.Accounts)
-	for _, a := range r.needInvites() {
+	for _, a := range r.accountsNeedingInvites() {
 		if chat.CheckEmail(addresses[a.Name]) == nil {
 			reachable = append(reachable, a)
 		} else {

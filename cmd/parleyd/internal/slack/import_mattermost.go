@@ -41,8 +41,8 @@ that needs confirmation requires --yes. See docs/admin/import-mattermost.md.`,
 	return cmd
 }
 
-// parseAnswers parses --renamed and --removed.
-func (f *importFlags) parseAnswers(o *importer.Options) error {
+// parseRenamedAndRemoved parses --renamed and --removed.
+func (f *importFlags) parseRenamedAndRemoved(o *importer.Options) error {
 	clean := func(name string) string { return strings.ToLower(strings.TrimLeft(strings.TrimSpace(name), "@~")) }
 	for _, pair := range f.renamed {
 		now, before, _ := strings.Cut(pair, "=")

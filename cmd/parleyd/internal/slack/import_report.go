@@ -162,7 +162,7 @@ func (r importResult) printInvites(w io.Writer, openAuth bool) {
 			overview.Count(len(r.Claimable), "account"))
 	}
 	r.printEmailed(w)
-	waiting := len(r.needInvites()) - len(r.Emailed)
+	waiting := len(r.accountsNeedingInvites()) - len(r.Emailed)
 	switch {
 	case openAuth:
 		fmt.Fprintln(w, "\nThis cluster doesn't use passwords, so users sign in with just their name and need no invite.")

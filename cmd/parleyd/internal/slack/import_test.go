@@ -20,7 +20,7 @@ func TestFailedDownloadFailsTheImport(t *testing.T) {
 		{importer.Files{Unavailable: 1, AtSlack: 1}, false, cli.ExitOK},
 	} {
 		result := importResult{DryRun: c.dryRun, Report: &importer.Report{Files: c.files}}
-		if got := cli.Report(result.shortfall(), io.Discard); got != c.want {
+		if got := cli.Report(result.incompleteImportError(), io.Discard); got != c.want {
 			t.Errorf("%+v exits with %d", c, got)
 		}
 	}

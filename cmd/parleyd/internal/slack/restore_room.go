@@ -28,15 +28,15 @@ import (
 // roomRestore is one run of parleyd room restore. It reads the room with the export code and writes it with the import
 // commands.
 type roomRestore struct {
-	io                           cli.Stdio
-	data, from, name, scratch    string
-	owners, without, fileSources []string
-	yes, withMembers             bool
+	io                                   cli.Stdio
+	data, from, name, scratch            string
+	owners, excludedMembers, fileSources []string
+	yes, withMembers                     bool
 
 	backupRows, liveRows *exportRows
 	room                 chat.ExportedConversation
 	review               storage.RoomReview
-	later                storage.RoomFindings
+	laterChanges         storage.RoomFindings
 	access               restoredAccess
 	files                backupfiles.Sources
 	cluster              *realnet.Import
@@ -75,7 +75,7 @@ The restore is recorded in the audit log. If it is interrupted, run the command 
 			if len(args) != 1 || r.data == "" || !hasSource || !getsOwners {
 				return cli.Usage("this command requires a room, --from BACKUP, and either --owner NAME or --with-members")
 			}
-			if len(r.without) > 0 && !r.withMembers {
+			if len(r.excludedMembers) > 0 && !r.withMembers {
 				return cli.Usage("--without needs --with-members")
 			}
 			return r.run(cmd.Context(), args[0])
@@ -86,7 +86,7 @@ The restore is recorded in the audit log. If it is interrupted, run the command 
 		"the `BACKUP` to read: a file, a name from parleyd backup list, an S3 URL, or - for standard input")
 	flags.StringSliceVar(&r.owners, "owner", nil, "make the account `NAME` an owner of the room (repeatable)")
 	flags.BoolVar(&r.withMembers, "with-members", false, "also restore the room's members, owners and visibility")
-	flags.StringSliceVar(&r.without, "without", nil, "with --with-members: skip the member `NAME` (repeatable)")
+	flags.StringSliceVar(&r.excludedMembers, "without", nil, "with --with-members: skip the member `NAME` (repeatable)")
 	flags.StringVar(&r.name, "as", "", "restore the room under a different `NAME`")
 	flags.StringArrayVar(&r.fileSources, "files", nil,
 		"also look for attachments in `SOURCE`: a backup or a directory of scheduled backups (repeatable)")
@@ -148,19 +148,20 @@ func (r *roomRestore) run(ctx context.Context, room string) error {
 	})
 }
 
-// applyLaterChanges repeats in the backup's rows what was revoked or erased in the room before its deletion.
+// applyLaterChanges applies to the backup's rows the revocations and erasures that happened in the room between the
+// backup and its deletion.
 func (r *roomRestore) applyLaterChanges(ctx context.Context, b *backup.Backup) (err error) {
 	live := r.liveRows
 	r.review.Data = r.data
 	r.review.Lineage = append(slices.Clone(live.home.Ancestors),
 		serverdir.Ancestor{Cluster: live.cluster, Epoch: live.home.Epoch, Index: live.position})
-	// The deletion has erased the room's messages, so their rows show nothing.
+	// The live database shows nothing about the room's messages, because the deletion has erased them.
 	r.review.Live = chat.History{State: live.state, Index: live.position, Time: live.time,
 		Rows: func(func(row.Row) error) error { return nil }}
-	if r.later, err = r.review.Run(ctx, b, r.from, r.scratch, r.room.ID); err != nil {
+	if r.laterChanges, err = r.review.Run(ctx, b, r.from, r.scratch, r.room.ID); err != nil {
 		return err
 	}
-	if err := r.backupRows.amend(ctx, r.later.Commands); err != nil {
+	if err := r.backupRows.amend(ctx, r.laterChanges.Commands); err != nil {
 		return err
 	}
 	all := r.backupRows.state.Exportable().Conversations
@@ -179,12 +180,12 @@ func (r *roomRestore) isSameCluster(head *backup.Head) bool {
 			}))
 }
 
-func withHash(name string) string { return "#" + strings.TrimPrefix(name, "#") }
+func withRoomPrefix(name string) string { return "#" + strings.TrimPrefix(name, "#") }
 
 // findDeletedRoom sets r.room to the room that had this name in the backup or when it was deleted. Only deleted rooms
 // can be restored, so that the command can't be used to read existing ones.
 func (r *roomRestore) findDeletedRoom(name string) error {
-	wanted := chat.ParseWhere(withHash(name))
+	wanted := chat.ParseWhere(withRoomPrefix(name))
 	left := r.liveRows.state.Exportable().Conversations
 	key := chat.Key(wire.NormalizeRoomName(wanted.Name))
 	var found []string
@@ -221,9 +222,9 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	c := roomCopy{roomRestore: r, backupIndex: uint64(head.Index), pendingReplies: map[uint64]uint64{}}
 	begin := chat.BeginImport{
 		Source: fmt.Sprintf("%s%d %d", backupSourcePrefix, head.Index, r.room.ID),
-		Name:   wire.NormalizeRoomName(withHash(cmp.Or(r.name, r.room.Name))),
+		Name:   wire.NormalizeRoomName(withRoomPrefix(cmp.Or(r.name, r.room.Name))),
 	}
-	if c.dest = c.findEarlier(&site, begin.Source); c.dest.Done {
+	if c.dest = c.findEarlierCopy(&site, begin.Source); c.dest.Done {
 		fmt.Fprintf(r.io.Out, "%s has already been restored from this backup.\n", c.dest.Name)
 		if r.withMembers {
 			fmt.Fprintln(r.io.Out,
@@ -241,7 +242,7 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	whoReads := strings.Join(r.owners, " and ") + " will be able to read the whole history"
 	forWhom := strings.Join(r.owners, ", ")
 	if r.withMembers {
-		whoReads = r.access.describe(&r.room, r.later.Access)
+		whoReads = r.access.describe(&r.room, r.laterChanges.Access)
 		forWhom = strings.Join(append([]string{"its members, as a " + r.access.kind() + " room"}, r.owners...),
 			", and ")
 	}
@@ -258,8 +259,9 @@ func (r *roomRestore) restore(ctx context.Context, head *backup.Head, owners []c
 	return c.report(begin.Name)
 }
 
-// findEarlier returns the conversation that an earlier run created for this room from this backup, or the zero value.
-func (c *roomCopy) findEarlier(site *chat.ImportSite, source string) chat.ImportedConversation {
+// findEarlierCopy returns the conversation that an earlier run created for this room from this backup, or the zero
+// value.
+func (c *roomCopy) findEarlierCopy(site *chat.ImportSite, source string) chat.ImportedConversation {
 	copies := c.liveRows.state.Imports().RestoredCopies(c.room.ID)
 	for _, to := range site.Conversations {
 		if to.Source == source ||
@@ -314,10 +316,10 @@ func (c *roomCopy) report(name string) error {
 		whose = "with " + overview.Count(len(r.access.members), "member")
 	}
 	fmt.Fprintf(r.io.Out, "Restored %s with %s, as a %s room %s.\n",
-		name, overview.Count(r.room.Last-c.skipped, "message"), r.access.kind(), whose)
+		name, overview.Count(r.room.Last-c.skippedMessages, "message"), r.access.kind(), whose)
 	fmt.Fprintln(r.io.Out, r.describeRetention(name))
 	fmt.Fprint(r.io.Out, r.describeHooks(name), r.access.describePosting(name))
-	if n := c.skipped + 1 - r.room.First; n > 0 {
+	if n := c.skippedMessages + 1 - r.room.First; n > 0 {
 		fmt.Fprintf(r.io.Out, "Skipped %s older than the retention period.\n", overview.Count(n, "message"))
 	}
 	if len(c.missingFiles) == 0 {
@@ -330,7 +332,7 @@ func (c *roomCopy) report(name string) error {
 
 // describeText returns the lines about text that was erased after the backup.
 func (r *roomRestore) describeText() (lines string) {
-	for _, line := range r.later.Text {
+	for _, line := range r.laterChanges.Text {
 		lines += line + "\n"
 	}
 	return lines

@@ -23,14 +23,14 @@ type roomCopy struct {
 	*roomRestore
 	// dest is the new room, as left by any earlier run. Its Mark is the backup's sequence number of the last message
 	// copied.
-	dest           chat.ImportedConversation
-	skipped        uint64            // number of oldest messages that retention has erased or would erase
-	pendingReplies map[uint64]uint64 // replies not yet copied, by thread root
-	missingFiles   []string          // names of attachments that weren't found
+	dest            chat.ImportedConversation
+	skippedMessages uint64            // number of oldest messages that retention has erased or would erase
+	pendingReplies  map[uint64]uint64 // replies not yet copied, by thread root
+	missingFiles    []string          // names of attachments that weren't found
 
 	backupIndex     uint64            // the backup's log index
 	continuesImport bool              // later Slack imports will extend the copy
-	notes           map[uint64]string // import notes for the current page, by sequence number
+	importNotes     map[uint64]string // import notes for the current page, by sequence number
 
 	batch      []chat.ImportMessage
 	batchBytes int
@@ -72,12 +72,13 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 	id := c.room.ID
 	cmd := chat.FinishRestore{Finish: chat.FinishImport{Conversation: c.dest.ID, Name: name, Topic: c.room.Topic},
 		Former: id, Backup: c.backupIndex}
-	c.access.addTo(&cmd, c.skipped)
+	c.access.addTo(&cmd, c.skippedMessages)
 
 	if c.continuesImport {
-		cmd.Origin = then.Imports().Origin(id, c.skipped)
+		cmd.Origin = then.Imports().Origin(id, c.skippedMessages)
 		for _, note := range importer.NotesOfCopy(
-			then.Imports().ImportSite(), id, c.dest.ID, cmd.Finish.Members, then.Imports().ImportedCountThrough(id, c.skipped),
+			then.Imports().ImportSite(), id, c.dest.ID, cmd.Finish.Members,
+			then.Imports().ImportedCountThrough(id, c.skippedMessages),
 		) {
 			list = append(list, note)
 		}
@@ -86,7 +87,7 @@ func (c *roomCopy) finishCommands(name string) (list []chat.Command) {
 }
 
 // readPage reads a range of messages from the backup. If continuesImport is set, it also loads their import notes into
-// c.notes.
+// c.importNotes.
 func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 	then := c.backupRows.state
 	id := c.room.ID
@@ -96,31 +97,31 @@ func (c *roomCopy) readPage(from, to uint64) ([]chat.ExportedMessage, error) {
 		ordinals = append(ordinals, n+1)
 	}
 	look := func(see func(*chat.State)) error { see(then); return nil }
-	imported, err := chat.ReadImported(id, ordinals, look, c.backupRows.fetchSets)
+	imported, err := chat.ReadImported(id, ordinals, look, c.backupRows.fetchRowSets)
 	if err != nil {
 		return nil, err
 	}
-	c.notes = map[uint64]string{}
+	c.importNotes = map[uint64]string{}
 	for i := range imported {
-		c.notes[imported[i].Basis.Message.Seq] = importer.NoteOfCopy(&imported[i])
+		c.importNotes[imported[i].Basis.Message.Seq] = importer.NoteOfCopy(&imported[i])
 	}
 	return then.ReadMessages(id, from, to, c.backupRows.fetch)
 }
 
 func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
-	c.skipped = c.room.First - 1
+	c.skippedMessages = c.room.First - 1
 	if last, err := strconv.ParseUint(c.dest.Mark, 10, 64); err == nil {
-		c.skipped = last - c.dest.Messages
+		c.skippedMessages = last - c.dest.Messages
 		retentionSec = 0
 	}
 	line := progress.From(ctx)
-	defer line.Start("restoring messages", int64(c.room.Last-c.skipped), progress.Items)()
-	for from := c.skipped + 1; from <= c.room.Last; from += exportPageSize {
+	defer line.Start("restoring messages", int64(c.room.Last-c.skippedMessages), progress.Items)()
+	for from := c.skippedMessages + 1; from <= c.room.Last; from += exportPageSize {
 		page, err := c.readPage(from, min(from+exportPageSize-1, c.room.Last))
 		for i := 0; i < len(page) && err == nil; i++ {
-			if m := &page[i]; m.Seq == c.skipped+1 && retentionSec > 0 &&
+			if m := &page[i]; m.Seq == c.skippedMessages+1 && retentionSec > 0 &&
 				m.Time <= c.liveRows.time-retentionSec*int64(time.Second) {
-				c.skipped++
+				c.skippedMessages++
 			} else {
 				err = c.add(ctx, m)
 			}
@@ -135,19 +136,19 @@ func (c *roomCopy) copyMessages(ctx context.Context, retentionSec int64) error {
 
 func (c *roomCopy) add(ctx context.Context, m *chat.ExportedMessage) error {
 	msg := c.liveRows.state.Imports().WithoutErasedContent(chat.ImportMessage{
-		Conversation: c.dest.ID, Seq: m.Seq - c.skipped, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
+		Conversation: c.dest.ID, Seq: m.Seq - c.skippedMessages, Mark: fmt.Sprint(m.Seq), Author: m.Author, Date: m.Date,
 		Time: max(m.Time, 1),
 		Body: m.Body, Notice: m.Notice, Edited: m.Edited != 0, OpensThread: m.Replies > 0, Reactions: m.Reactions,
 		PinnedBy: m.PinnedBy,
-		Note:     c.notes[m.Seq],
+		Note:     c.importNotes[m.Seq],
 	})
 	switch {
-	case m.ReplyTo <= c.skipped: // not a reply, or its root has expired: post at the top level
+	case m.ReplyTo <= c.skippedMessages: // not a reply, or its root has expired: post at the top level
 	case m.Placement == chat.InConversation || c.pendingReplies[m.ReplyTo] == 0:
-		msg.Quote = m.ReplyTo - c.skipped
+		msg.Quote = m.ReplyTo - c.skippedMessages
 	default:
 		c.pendingReplies[m.ReplyTo]--
-		msg.Root = m.ReplyTo - c.skipped
+		msg.Root = m.ReplyTo - c.skippedMessages
 		msg.Placement = m.Placement
 		msg.EndsThread = c.pendingReplies[m.ReplyTo] == 0
 	}
@@ -204,7 +205,7 @@ func (c *roomCopy) flush(ctx context.Context) error {
 	c.batch = nil
 	c.batchBytes = 0
 	if err != nil {
-		return fmt.Errorf("restore message %d: %w", did.Seq+c.skipped, err)
+		return fmt.Errorf("restore message %d: %w", did.Seq+c.skippedMessages, err)
 	}
 	return nil
 }

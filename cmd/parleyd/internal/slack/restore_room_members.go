@@ -41,7 +41,7 @@ func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (re
 		who.public = !then.Private
 		who.historyFromJoin = then.Private && !then.Shared
 	}
-	unmatched := slices.Clone(r.without)
+	unmatched := slices.Clone(r.excludedMembers)
 	deleted := len(then.First)
 	for _, a := range living {
 		first, wasMember := then.First[a.UID]
@@ -55,7 +55,7 @@ func (r *roomRestore) chooseAccess(living []chat.Account, owners []chat.UID) (re
 		}
 		deleted--
 		switch {
-		case slices.ContainsFunc(r.without, isMeant) && !named:
+		case slices.ContainsFunc(r.excludedMembers, isMeant) && !named:
 			who.excluded = append(who.excluded, a.Name+" (--without)")
 			unmatched = slices.DeleteFunc(unmatched, isMeant)
 		case a.Suspended:

@@ -56,7 +56,7 @@ func askPatiently[R memberReporter](ctx context.Context, ask statusAsker[R], add
 			}
 		case <-again:
 			refreshReplies(ctx, ask, latest)
-			if !worthWaiting(latest, open) {
+			if !isWorthWaiting(latest, open) {
 				stop()
 			}
 		}
@@ -83,7 +83,7 @@ func refreshReplies[R memberReporter](ctx context.Context, ask statusAsker[R], l
 	asking.Wait()
 }
 
-func worthWaiting(latest map[string]memberReporter, open []string) bool {
+func isWorthWaiting(latest map[string]memberReporter, open []string) bool {
 	answered := false
 	for _, r := range latest {
 		if r == nil {

@@ -27,15 +27,15 @@ type autoUpgradeView struct {
 func (v *View) findAutoUpgrade(now time.Time) {
 	u := &autoUpgradeView{Level: v.newestLevel()}
 	for _, m := range v.Members {
-		if m.raise == nil || m.newestLevel != u.Level {
+		if m.upgradeStatus == nil || m.newestLevel != u.Level {
 			return
 		}
-		left := m.raise.GetLeftMs()
+		left := m.upgradeStatus.GetLeftMs()
 		u.LeftMs = max(u.LeftMs, left)
-		if left > 0 && m.raise.GetAfterMs() > replica.DefaultRaiseAfter.Milliseconds() {
+		if left > 0 && m.upgradeStatus.GetAfterMs() > replica.DefaultRaiseAfter.Milliseconds() {
 			u.PostponedBy = append(u.PostponedBy, m.ID)
 		}
-		if m.raise.GetBackingUp() || m.raise.GetBackupError() != "" {
+		if m.upgradeStatus.GetBackingUp() || m.upgradeStatus.GetBackupError() != "" {
 			u.AwaitsBackups = append(u.AwaitsBackups, m.ID)
 		}
 	}
@@ -43,8 +43,8 @@ func (v *View) findAutoUpgrade(now time.Time) {
 	v.AutoUpgrade = u
 }
 
-// when completes the sentence "The level takes effect automatically". u may be nil.
-func (u *autoUpgradeView) when() string {
+// describeTime completes the sentence "The level takes effect automatically". u may be nil.
+func (u *autoUpgradeView) describeTime() string {
 	switch {
 	case u == nil:
 		return "a day after all servers run a version that supports it"
@@ -74,7 +74,7 @@ func roundWait(d time.Duration) time.Duration {
 
 // upgradeProblem describes a failed backup that delays the automatic upgrade, or returns "".
 func (m *MemberView) upgradeProblem() string {
-	why := m.raise.GetBackupError()
+	why := m.upgradeStatus.GetBackupError()
 	if why == "" {
 		return ""
 	}

@@ -84,8 +84,8 @@ func (m *MemberView) backupProblems(add func(topic, text string)) {
 	}
 }
 
-// LossesOfOtherServers returns what the peers of the running server in data report about lost backups. Each server knows
-// only its own.
+// LossesOfOtherServers returns the lost backups that the peers of the running server in data report. Each server knows
+// only about its own backups.
 func LossesOfOtherServers(ctx context.Context, data string) (texts []string) {
 	if data == "" || !operator.IsServerRunning(data) {
 		return nil

@@ -25,7 +25,7 @@ func (v *View) printBriefTable(w io.Writer) error {
 	fmt.Fprintln(t, "ID\tADDRESS\tROLE\tSTATE\tFREE\tKEY")
 	var versions sharedTexts
 	for _, m := range v.Members {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State, freeText(m), cmp.Or(m.Key, "-"))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State, freeSpaceText(m), cmp.Or(m.Key, "-"))
 		if !m.DetailsHidden {
 			versions.add(m.ID, m.Build)
 		}
@@ -71,7 +71,7 @@ func (v *View) filesNeedAttention() bool {
 	isIncomplete := slices.ContainsFunc(v.Members, func(m MemberView) bool {
 		return m.Files != nil && (m.Files.Lacking > 0 || m.Files.Scanning)
 	})
-	hasWarning := warnings.Len() > 0 || v.changeWaitsText() != ""
+	hasWarning := warnings.Len() > 0 || v.pendingChangeText() != ""
 	return v.Files.Lost > 0 || v.Files.ReadOnly || isIncomplete || hasWarning
 }
 

@@ -70,18 +70,18 @@ type canStopView struct {
 	CanStop bool   `json:"can_stop"`
 	Reason  string `json:"reason"`
 
-	noResponse bool // no server responded
-	othersTurn bool // it is another server's turn to stop
-	isFinal    bool // waiting won't change the answer
-	slowDisks  bool // the cluster would keep working, but depend on slow disks
+	noResponse         bool // no server responded
+	isOtherServersTurn bool // it is another server's turn to stop
+	isFinal            bool // waiting won't change the answer
+	slowDisks          bool // the cluster would keep working, but depend on slow disks
 }
 
 // stopQuestion queries a cluster to decide whether one server can be stopped.
 type stopQuestion struct {
-	server    string // name or address of the server to stop
-	addresses []string
-	keys      trust.ClusterKeys
-	public    map[string]string // maps advertised addresses to public ones
+	server          string // name or address of the server to stop
+	addresses       []string
+	keys            trust.ClusterKeys
+	publicAddresses map[string]string // maps advertised addresses to public ones
 }
 
 const (
@@ -96,7 +96,7 @@ func (f *statusFlags) runCanStop(ctx context.Context, io cli.Stdio, q stopQuesti
 	if q.server, err = f.serverToStop(q.addresses); err != nil {
 		return err
 	}
-	if q.public, err = cli.PublicAddresses(); err != nil {
+	if q.publicAddresses, err = cli.PublicAddresses(); err != nil {
 		return err
 	}
 	answer, err := f.canStop.await(ctx, io, &q)
@@ -160,10 +160,10 @@ func (f *canStopFlags) await(ctx context.Context, io cli.Stdio, q *stopQuestion)
 		if len(before) == 0 { // no earlier commit index is available to compare with
 			before = reports
 		}
-		answer, err := q.judge(ctx, reports, before.Commit())
+		answer, err := q.decide(ctx, reports, before.Commit())
 		isLate := !time.Now().Before(until) || (f.insist && f.wait == 0)
 		switch topic := withoutNumbers(answer.Reason); {
-		case answer.CanStop && answer.othersTurn && f.takeTurn:
+		case answer.CanStop && answer.isOtherServersTurn && f.takeTurn:
 			until = until.Add(time.Since(began) + askStopEvery)
 			if !told[waitingForTurn] {
 				told[waitingForTurn] = true
@@ -231,18 +231,18 @@ func (q *stopQuestion) ask(ctx context.Context) (reports health.Reports) {
 // hasAddress reports whether member m advertises address. A status without details lists the member's public address
 // instead.
 func (q *stopQuestion) hasAddress(m *wire.MemberStatus, address string) bool {
-	return m.GetAddress() == address || m.GetAddress() == q.public[address]
+	return m.GetAddress() == address || m.GetAddress() == q.publicAddresses[address]
 }
 
-func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit uint64) (canStopView, error) {
+func (q *stopQuestion) decide(ctx context.Context, reports health.Reports, commit uint64) (canStopView, error) {
 	if len(reports) == 0 {
 		return canStopView{Version: 1, Server: q.server, Reason: "no server is responding", noResponse: true}, nil
 	}
 	verdict := health.Assess(health.Evidence{Reports: reports})
-	if id := q.find(ctx, reports); id != 0 {
+	if id := q.findMemberID(ctx, reports); id != 0 {
 		answer := verdict.CanStop(id, commit)
 		return canStopView{Version: 1, Server: serverdir.NodeName(id), CanStop: answer.Yes, Reason: answer.Reason,
-			othersTurn: !verdict.HasStopSlot(id), slowDisks: answer.SlowDisks, isFinal: answer.IsFinal}, nil
+			isOtherServersTurn: !verdict.HasStopSlot(id), slowDisks: answer.SlowDisks, isFinal: answer.IsFinal}, nil
 	}
 	if _, err := serverdir.ParseNode(q.server); err == nil {
 		return canStopView{}, cli.Fail(cli.ExitNo, fmt.Errorf("%s is not in the cluster", q.server),
@@ -254,8 +254,8 @@ func (q *stopQuestion) judge(ctx context.Context, reports health.Reports, commit
 		Reason: "no member has that address, and " + answer.Reason}, nil
 }
 
-// find returns the ID of the member that q.server identifies, or 0.
-func (q *stopQuestion) find(ctx context.Context, reports health.Reports) raft.ID {
+// findMemberID returns the ID of the member that q.server identifies, or 0.
+func (q *stopQuestion) findMemberID(ctx context.Context, reports health.Reports) raft.ID {
 	for _, m := range reports.Members() {
 		id := raft.ID(m.GetId())
 		if serverdir.NodeName(id) == q.server || q.hasAddress(m, q.server) || reports.Of(id).GetAddress() == q.server {

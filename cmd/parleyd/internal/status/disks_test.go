@@ -38,7 +38,7 @@ func TestStatusOfStalledServers(t *testing.T) {
 				t.Errorf("%+v: exit code %d, want %q in:\n%s", c, code, want, out)
 			}
 		}
-		if l, _ := v.warningLook("n1"); !strings.HasSuffix(l.Problems[0].Topic, " stalled") {
+		if l, _ := v.warningInput("n1"); !strings.HasSuffix(l.Problems[0].Topic, " stalled") {
 			t.Errorf("%+v: administrators hear %v", c, l.Problems)
 		}
 	}
@@ -56,7 +56,7 @@ func TestSlowDiskIsNoProblem(t *testing.T) {
 		v := judgeReplies(replies)
 		screen, _ := printed(v, true)
 		pipe, notes := printed(v, false)
-		l, _ := v.warningLook("n1")
+		l, _ := v.warningInput("n1")
 		shown := strings.Contains(screen, "the disk of n2 is slow: a write takes up to 1.5 s")
 		warned := len(l.Problems) == 1 && l.Problems[0].Topic == "n2 slow disk"
 		if shown != c.slow || warned != c.slow || v.verdict() != nil || strings.Contains(pipe, "slow") != c.slow {

@@ -137,14 +137,14 @@ func (v *siteView) printDomain(w io.Writer, all bool) {
 
 func (c certificateView) describe(now time.Time) string {
 	text := cli.Either(c.NotAfter == 0, "none yet",
-		cli.Either(c.NotAfter < now.UnixMilli(), "EXPIRED on ", "expires on ")+date(c.NotAfter))
+		cli.Either(c.NotAfter < now.UnixMilli(), "EXPIRED on ", "expires on ")+formatDate(c.NotAfter))
 	switch {
 	case c.Ordering:
 		text += ", request in progress"
 	case c.Error != "" || c.RetryInMs > 0:
 		text += fmt.Sprintf(", next attempt in %v", (time.Duration(c.RetryInMs) * time.Millisecond).Round(time.Second))
 	case c.RenewAt != 0:
-		text += ", renews after " + date(c.RenewAt)
+		text += ", renews after " + formatDate(c.RenewAt)
 	}
 	return text
 }

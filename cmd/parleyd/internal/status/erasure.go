@@ -63,11 +63,11 @@ func memberErasureOf(r *wire.StatusReply) *memberErasure {
 		e.GetInputLog(), e.GetBeforeRecover(), e}
 }
 
-func (e *memberErasure) waiting() time.Duration {
+func (e *memberErasure) waitingTime() time.Duration {
 	return (time.Duration(e.WaitingMs) * time.Millisecond).Round(time.Second)
 }
 
-func (e *memberErasure) sweeping() time.Duration {
+func (e *memberErasure) sweepingTime() time.Duration {
 	return (time.Duration(e.SweepingMs) * time.Millisecond).Round(time.Second)
 }
 
@@ -91,7 +91,7 @@ func erasureOf(members ...MemberView) *erasureView {
 	for _, m := range members {
 		// A server that has discarded its data for a repair doesn't know what was erased.
 		if v.Last > 0 || newest.isRepairing() {
-			m.listHoldings(v.Last, func(reason, text string) {
+			m.listErasureBlockers(v.Last, func(reason, text string) {
 				v.MayHold = append(v.MayHold, ErasureBlocker{m.ID, reason, text, m.isErasingNormally(reason)})
 			})
 		}
@@ -118,8 +118,8 @@ func (m *MemberView) isErasingNormally(reason string) bool {
 
 func (m *MemberView) isRepairing() bool { return m.State == "quarantined" || m.State == "mending" }
 
-// listHoldings calls add for each reason why the server may still hold data that was erased up to log index last.
-func (m *MemberView) listHoldings(last uint64, add func(reason, text string)) {
+// listErasureBlockers calls add for each reason why the server may still hold data that was erased up to log index last.
+func (m *MemberView) listErasureBlockers(last uint64, add func(reason, text string)) {
 	e := m.Erasure
 	switch {
 	case m.State == "down":
@@ -130,8 +130,8 @@ func (m *MemberView) listHoldings(last uint64, add func(reason, text string)) {
 		return
 	case m.isRepairing():
 		add("quarantined", "is being repaired, and will erase the data afterwards")
-	case e.waiting() > erasureOverdueAfter:
-		add("overdue", fmt.Sprintf("is overdue after %v%s", e.waiting(), e.reasonSuffix()))
+	case e.waitingTime() > erasureOverdueAfter:
+		add("overdue", fmt.Sprintf("is overdue after %v%s", e.waitingTime(), e.reasonSuffix()))
 	case e.Last < last:
 		add("behind", "will erase the data once it has caught up")
 	case e.reported.GetToDelete() > 0:
@@ -141,7 +141,7 @@ func (m *MemberView) listHoldings(last uint64, add func(reason, text string)) {
 		add("sweeping", "is scanning all messages for erased text")
 	case e.Purged < e.Last:
 		add("purging", fmt.Sprintf("will purge the data within minutes and has waited %v so far%s",
-			e.waiting(), e.reasonSuffix()))
+			e.waitingTime(), e.reasonSuffix()))
 	}
 	if e.Files > 0 {
 		add("files", "still has to delete "+overview.Count(e.Files, "file"))
@@ -165,15 +165,15 @@ func (m *MemberView) erasureProblems(leads bool) (list []problem) {
 	if e == nil || m.isRepairing() {
 		return nil
 	}
-	if e.waiting() > erasureOverdueAfter {
+	if e.waitingTime() > erasureOverdueAfter {
 		list = append(list, problem{m.ID + " erasure",
 			fmt.Sprintf("%s still holds data that was erased %v ago%s. See docs/admin/retention.md",
-				m.ID, e.waiting().Round(time.Minute), e.reasonSuffix())})
+				m.ID, e.waitingTime().Round(time.Minute), e.reasonSuffix())})
 	}
-	if leads && e.sweeping() > erasureOverdueAfter {
+	if leads && e.sweepingTime() > erasureOverdueAfter {
 		list = append(list, problem{"cluster erasure",
 			fmt.Sprintf("the servers are still deleting erased messages after %v. See docs/admin/retention.md",
-				e.sweeping().Round(time.Minute))})
+				e.sweepingTime().Round(time.Minute))})
 	}
 	return list
 }
@@ -203,7 +203,8 @@ func (v *erasureView) printRetention(w io.Writer) {
 	}
 }
 
-// printReports points to the only place that shows a report about the sole administrator.
+// printReports prints the number of open abuse reports and the command that lists them. Only that command shows a
+// report about the sole administrator.
 func (v *erasureView) printReports(w io.Writer) {
 	if v.Reports > 0 {
 		fmt.Fprintf(w, "Reports: %d open. To see them, run parleyd reports\n", v.Reports)

@@ -47,7 +47,7 @@ func TestStatusOfErasure(t *testing.T) {
 				t.Errorf("%v: names %+v", c.third, h)
 			}
 		}
-		look, _ := v.warningLook("n1")
+		look, _ := v.warningInput("n1")
 		for _, warn := range look.Problems {
 			topics = append(topics, warn.Topic)
 		}
@@ -67,7 +67,7 @@ func TestStatusOfErasure(t *testing.T) {
 	}
 	long := &erasure{Last: 9, ToDelete: 1, SweepingMs: 601_000}
 	if v := judgeErasure(long, &wire.StatusReply{Erasure: long}); len(v.Wrong) != 1 ||
-		v.topics[v.Wrong[0]] != "cluster erasure" {
+		v.topicByProblem[v.Wrong[0]] != "cluster erasure" {
 		t.Errorf("a long sweep: %q", v.Wrong)
 	}
 }

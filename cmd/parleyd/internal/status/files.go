@@ -154,7 +154,7 @@ func (v *View) printFiles(w io.Writer) {
 		fmt.Fprintln(w, "Free space for files:", strings.Join(free, "   "))
 	}
 	v.printKeptVersions(w)
-	fmt.Fprint(w, v.changeWaitsText())
+	fmt.Fprint(w, v.pendingChangeText())
 }
 
 const (
@@ -189,8 +189,8 @@ func (m *MemberView) printFiles(w io.Writer) {
 // PendingChangeHint is the hint for a membership change that is waiting for attachments to be replicated.
 const PendingChangeHint = "start the servers that have the files, and free some space on the others. If no copy is left, restore the files with parleyd files import SOURCE, or mark them as lost with parleyd files lost ID"
 
-// changeWaitsText explains a membership change that is waiting for attachments. It returns "" if there is none.
-func (v *View) changeWaitsText() string {
+// pendingChangeText explains a membership change that is waiting for attachments. It returns "" if there is none.
+func (v *View) pendingChangeText() string {
 	if v.Files == nil || v.Files.ChangeWaits == "" {
 		return ""
 	}

@@ -13,9 +13,9 @@ import (
 // This file reports the progress of an upgrade: which servers support the newest feature level, and which don't support
 // the active one.
 
-func (m *MemberView) isDown() bool      { return m.State == "down" }
-func (m *MemberView) isLockedOut() bool { return m.lockedOut }
-func (m *MemberView) isHidden() bool    { return m.DetailsHidden }
+func (m *MemberView) isDown() bool           { return m.State == "down" }
+func (m *MemberView) isLockedOut() bool      { return m.lockedOut }
+func (m *MemberView) hasHiddenDetails() bool { return m.DetailsHidden }
 
 // hasDetails reports whether the server's version and flags are known.
 func (m *MemberView) hasDetails() bool { return !m.isDown() && !m.DetailsHidden }
@@ -73,7 +73,7 @@ func (v *View) upgradeAdvice() string {
 	case v.Level < uint32(chat.FloorLevel) && v.namesWhere(runsFloorVersion) != "" && v.namesWhere(runsNewerVersion) == "":
 		return fmt.Sprintf("Before you restart a server with this version, take a backup and raise the level to %d: %s",
 			chat.FloorLevel, v.dir.Command("parleyd upgrade"))
-	case v.namesWhere((*MemberView).isHidden) != "":
+	case v.namesWhere((*MemberView).hasHiddenDetails) != "":
 		return fmt.Sprintf("Feature level %d requires the new version on all servers, and takes effect automatically a day later",
 			newest)
 	case old != "":
@@ -82,7 +82,7 @@ func (v *View) upgradeAdvice() string {
 		return fmt.Sprintf("For level %d, first start the new version on %s", newest, down)
 	}
 	advice := fmt.Sprintf("All servers are ready for level %d, which takes effect automatically %s. This cannot be undone. To activate it now: %s",
-		newest, v.AutoUpgrade.when(), v.dir.Command("parleyd upgrade"))
+		newest, v.AutoUpgrade.describeTime(), v.dir.Command("parleyd upgrade"))
 	if !slices.ContainsFunc(v.Members, func(m MemberView) bool { return m.Backups != nil }) {
 		advice += "\nBackups are off, so no server takes one before the level rises. To be able to go back, run: " +
 			v.dir.Command("parleyd backup create FILE")

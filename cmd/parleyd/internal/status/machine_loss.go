@@ -31,8 +31,9 @@ func (l *machineLossView) print(w io.Writer) {
 	}
 }
 
-// standbyStep returns the next step if a standby has lost its voter, or "". A learner can't tell a dead voter from a
-// broken network, and recovering next to a working voter would split the cluster, so the step begins with a check.
+// standbyStep returns the operator's next step if the only voter is unreachable from its standby, or "". The step
+// begins with a check, because a standby can't tell a dead voter from a broken network, and recovering next to a
+// working voter would split the cluster.
 func (v *View) standbyStep() string {
 	standby, voter := v.healthVerdict.Standby()
 	if standby == 0 {

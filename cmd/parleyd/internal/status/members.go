@@ -66,9 +66,9 @@ func ShowMembers(ctx context.Context, io cli.Stdio, data string, asJSON bool) er
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintln(io.Out, QuorumText(v.voters()))
-	RecommendOddVoters(io.Out, v.voters())
-	_, writeErr := fmt.Fprint(io.Out, cli.DirOf(data).Complete(v.changeWaitsText()))
+	fmt.Fprintln(io.Out, QuorumText(v.voterCount()))
+	RecommendOddVoters(io.Out, v.voterCount())
+	_, writeErr := fmt.Fprint(io.Out, cli.DirOf(data).Complete(v.pendingChangeText()))
 	return writeErr
 }
 
@@ -94,7 +94,7 @@ func (v *View) stateSuffix(m *MemberView) (text string) {
 	case m.State == "down" && m.HeardMs > 0:
 		text = fmt.Sprintf(", last seen %v ago", (time.Duration(m.HeardMs) * time.Millisecond).Round(time.Second))
 	case m.InsteadOf != "":
-	case m.Role == "learner" && m.State == "follower" && v.voters()%2 == 1:
+	case m.Role == "learner" && m.State == "follower" && v.voterCount()%2 == 1:
 		text = ", becomes a voter when a second new server is ready or a voter is removed"
 	case m.Behind > 0:
 		text = fmt.Sprintf(", behind by %d", m.Behind)
@@ -108,7 +108,7 @@ func (v *View) stateSuffix(m *MemberView) (text string) {
 	return text
 }
 
-func (v *View) voters() (n int) {
+func (v *View) voterCount() (n int) {
 	for _, m := range v.Members {
 		if m.Role == "voter" {
 			n++
@@ -128,14 +128,14 @@ func (v *View) findLinks(replies map[uint64]*wire.StatusReply) {
 			id, _ := serverdir.ParseNode(by.ID)
 			for _, said := range replies[uint64(id)].GetMembers() {
 				if serverdir.NodeName(raft.ID(said.GetId())) == m.ID {
-					v.noteLink(m, by, said)
+					v.recordLink(m, by, said)
 				}
 			}
 		}
 	}
 }
 
-func (v *View) noteLink(m, by *MemberView, said *wire.MemberStatus) {
+func (v *View) recordLink(m, by *MemberView, said *wire.MemberStatus) {
 	heard := said.GetHeardMs()
 	m.NeverHeard = m.NeverHeard && !said.GetMet() && heard < 0
 	if m.State == "down" && heard > 0 && (m.HeardMs == 0 || heard < m.HeardMs) {

@@ -45,7 +45,7 @@ func TestMembersShowsReplacement(t *testing.T) {
 func TestStatusNamesOneWayLink(t *testing.T) {
 	for _, linked := range []bool{true, false} {
 		v := new(View)
-		v.noteLink(&MemberView{ID: "n2", Address: "b.test:1", State: "down"}, &MemberView{ID: "n1"},
+		v.recordLink(&MemberView{ID: "n2", Address: "b.test:1", State: "down"}, &MemberView{ID: "n1"},
 			&wire.MemberStatus{Linked: linked, LinkError: "refused"})
 		if got := strings.Join(v.Wrong, ""); strings.Contains(
 			got, "n1 cannot reach n2 at b.test:1",

@@ -49,7 +49,7 @@ func (v *siteView) PrintOldNames(w io.Writer, present string) {
 	for _, old := range v.Domain.OldNames {
 		fmt.Fprintf(w, "Previous domain %s: %s on %s; %s\n", old.Name,
 			cli.Either(old.NotAfter < time.Now().UnixMilli(), "STOPPED working", "stops working"),
-			date(old.NotAfter), old.uses())
+			formatDate(old.NotAfter), old.describeLastUses())
 	}
 	if len(v.Domain.OldNames) > 0 {
 		fmt.Fprintf(w, "  Change the URLs of all webhooks and bots to %s. Users must sign in there, reinstall the web app and turn notifications on again.\n", present)
@@ -60,16 +60,16 @@ func (v *siteView) PrintOldNames(w io.Writer, present string) {
 	}
 }
 
-func (v oldNameView) uses() string {
+func (v oldNameView) describeLastUses() string {
 	var list []string
 	for i, ms := range []int64{v.WebhookMs, v.PageMs, v.OtherMs} {
 		if ms != 0 {
 			list = append(list,
-				fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "the web app", "another client"}[i], date(ms)))
+				fmt.Sprintf("by %s on %s", []string{"a webhook or bot", "the web app", "another client"}[i], formatDate(ms)))
 		}
 	}
 	return cli.Either(list == nil, "not used since the change, or since the servers started",
 		"last used "+strings.Join(list, ", "))
 }
 
-func date(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }
+func formatDate(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02 15:04 UTC") }

@@ -98,7 +98,7 @@ func (v *ServerView) print(w io.Writer, asJSON bool) error {
 	_, err := fmt.Fprintf(w, "%s at %s   cluster %s   %s, %s   %s, term %d   applied %d   free %s   version %s\n",
 		m.ID, m.Address, v.Cluster,
 		m.Role, m.State, cli.Either(v.Leader == "", "no leader", "leader "+v.Leader), m.Term, m.Applied,
-		freeText(m), m.Build)
+		freeSpaceText(m), m.Build)
 	v.MachineLoss.print(w)
 	m.printSlowDisk(w)
 	m.printFiles(w)

@@ -259,7 +259,7 @@ func (v *View) finalProblems() []string {
 	return slices.DeleteFunc(v.shortProblems(), func(text string) bool {
 		return slices.ContainsFunc(v.healthVerdict.Findings, func(f health.Finding) bool {
 			if f.Cause == health.Down && len(f.Servers) == 1 {
-				return v.topics[text] == serverdir.NodeName(f.Servers[0])+" down"
+				return v.topicByProblem[text] == serverdir.NodeName(f.Servers[0])+" down"
 			}
 			return f.Text == text
 		})

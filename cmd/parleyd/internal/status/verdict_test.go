@@ -45,7 +45,7 @@ func TestFindingsKeepTheExitCode(t *testing.T) {
 		if !strings.Contains(pipe, "\ncan lose "+c.margin) || !strings.Contains(pipe, lines[1]) || v.verdict() != nil {
 			t.Errorf("%s exits with %v, and a pipe gets:\n%s", topic, v.verdict(), pipe)
 		}
-		if l, _ := v.warningLook("n1"); len(l.Problems) != 1 || l.Problems[0].Topic != topic {
+		if l, _ := v.warningInput("n1"); len(l.Problems) != 1 || l.Problems[0].Topic != topic {
 			t.Errorf("%s: administrators get %v", topic, l.Problems)
 		}
 	}
@@ -57,7 +57,7 @@ func TestServerThatIsBehindResolvesNoWarning(t *testing.T) {
 		replies := mixedReplies(chat.NewestLevel, "nnn")
 		replies[1].ToldWarnings = []string{"n3 down"}
 		replies[1].Members[2].Snapshot = isBehind
-		look, _ := judgeReplies(replies).warningLook("n1")
+		look, _ := judgeReplies(replies).warningInput("n1")
 		watch := chat.WarningDebouncer{Threshold: 10 * time.Minute}
 		resolved := false
 		for ; look.Now < time.Hour; look.Now += watch.Interval() {

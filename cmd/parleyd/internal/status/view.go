@@ -83,10 +83,10 @@ type View struct {
 
 	// Rollbacks lists the accounts whose devices report that the cluster has lost history. They don't count as
 	// problems, because a device's report may be false.
-	Rollbacks     []rollbackView    `json:"rollback_reports,omitempty"`
-	topics        map[string]string // maps the text of each member's problem to its topic
-	healthVerdict health.Verdict
-	ifNobody      string // hint to show if no server responds; may be empty
+	Rollbacks      []rollbackView    `json:"rollback_reports,omitempty"`
+	topicByProblem map[string]string // maps the text of each member's problem to its topic
+	healthVerdict  health.Verdict
+	ifNobody       string // hint to show if no server responds; may be empty
 
 	dir          cli.ServerDir // used to complete the commands in hints
 	self         raft.ID       // the server in dir; 0 if unknown
@@ -156,11 +156,11 @@ type MemberView struct {
 	newestLevel uint32
 	// lockedOut is true if the server is running, but its peers reject it because it doesn't support the active feature
 	// level.
-	lockedOut    bool
-	floorProblem string            // see health.MinLevelProblem
-	raise        *wire.RaiseStatus // nil unless the server supports a higher level than the active one
+	lockedOut       bool
+	minLevelProblem string            // see health.MinLevelProblem
+	upgradeStatus   *wire.RaiseStatus // nil unless the server supports a higher level than the active one
 
-	warningTopics, toldWarnings            []string
+	warningTopics, announcedWarnings       []string
 	hasOffSiteBackup, expectsOffSiteBackup bool
 
 	push   *pushView
@@ -222,7 +222,7 @@ func judge(evidence health.Evidence, problems ...string) *View {
 	v.findKeys(replies)
 	v.findLinks(replies)
 	v.findRollbacks(replies)
-	v.findPages(replies)
+	v.findWebURLs(replies)
 	v.findDomain(replies)
 	v.findFiles(replies)
 	v.findLeaderStats()
@@ -281,11 +281,11 @@ func describeMember(m *wire.MemberStatus, r *wire.StatusReply) MemberView {
 	d.Warnings = r.GetWarnings()
 	d.DetailsHidden = r.GetDetailsHidden()
 	d.warningTopics = r.GetWarningTopics()
-	d.toldWarnings = r.GetToldWarnings()
+	d.announcedWarnings = r.GetToldWarnings()
 	d.separateCloneWarnings()
 	d.newestLevel = r.GetNewestLevel()
-	d.raise = r.GetRaise()
-	d.floorProblem = health.MinLevelProblem(r)
+	d.upgradeStatus = r.GetRaise()
+	d.minLevelProblem = health.MinLevelProblem(r)
 	d.PaceLargeRooms = r.GetPaceLargeRooms()
 	d.Term = r.GetTerm()
 	d.Applied = r.GetApplied()
@@ -359,8 +359,8 @@ func (m *MemberView) problems(leads bool) (list []problem) {
 	} else if m.State == "down" {
 		add("down", m.ID+" is not responding at "+m.Address)
 	}
-	if m.floorProblem != "" {
-		add("level", m.floorProblem)
+	if m.minLevelProblem != "" {
+		add("level", m.minLevelProblem)
 	}
 	if m.isStalled() {
 		add("stalled", m.stallText())
@@ -416,16 +416,16 @@ func (v *View) describeRedundancy() string {
 }
 
 func (v *View) computeHealth() {
-	v.topics = map[string]string{}
+	v.topicByProblem = map[string]string{}
 	for _, m := range v.Members {
 		for _, p := range m.problems(m.ID == v.Leader) {
 			v.Wrong = append(v.Wrong, p.text)
-			v.topics[p.text] = p.topic
+			v.topicByProblem[p.text] = p.topic
 		}
 	}
 	if v.hasLostOffSiteBackup() {
 		v.Wrong = append(v.Wrong, lostOffSiteBackup)
-		v.topics[lostOffSiteBackup] = "cluster off-site backup"
+		v.topicByProblem[lostOffSiteBackup] = "cluster off-site backup"
 	}
 	switch {
 	case v.Leader == "":
@@ -473,7 +473,7 @@ func (v *View) diskRemedy() string {
 	if !short {
 		return ""
 	}
-	return cli.FullDiskHint(v.voters() == 1 || 2*fullVoters < v.voters())
+	return cli.FullDiskHint(v.voterCount() == 1 || 2*fullVoters < v.voterCount())
 }
 
 func (v *View) print(w io.Writer, asJSON bool) error {
@@ -522,12 +522,12 @@ func (v *View) printTable(w io.Writer) error {
 			continue
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%d\t%.1f ms\t%s\t%s\t%s\n", m.ID, m.Address, m.Role, m.State,
-			m.Applied, m.Behind, float64(m.FsyncUs)/1000, freeText(m), digestText(m, v.onScreen), m.Build)
+			m.Applied, m.Behind, float64(m.FsyncUs)/1000, freeSpaceText(m), digestText(m, v.onScreen), m.Build)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	v.printMargin(w)
+	v.printRedundancy(w)
 	return nil
 }
 
@@ -550,7 +550,7 @@ func (v *View) printNotes(w io.Writer) error {
 	}
 	v.printKeys(w)
 	v.printRollbacks(w)
-	v.printPages(w)
+	v.printWebURLs(w)
 	if v.isBrief() {
 		v.withoutRoutineCertificates(time.Now()).printDomain(w, false)
 	} else {
@@ -564,9 +564,9 @@ func (v *View) printNotes(w io.Writer) error {
 
 func (v *View) leaderDuration() time.Duration { return time.Duration(v.LeadsMs) * time.Millisecond }
 
-// printMargin prints how many more servers can fail. At a terminal the verdict has already said so, and the line shows
-// the feature level instead, unless printLevel will show it with upgrade advice.
-func (v *View) printMargin(w io.Writer) {
+// printRedundancy prints how many more servers can fail. At a terminal the verdict has already said so, and the line
+// shows the feature level instead, unless printLevel will show it with upgrade advice.
+func (v *View) printRedundancy(w io.Writer) {
 	switch {
 	case v.Leader == "":
 	case v.onScreen && v.upgradeAdvice() == "":
@@ -578,7 +578,7 @@ func (v *View) printMargin(w io.Writer) {
 
 const detailsHint = "To see versions, free space and erasure progress, run parleyd status --data DIR on a server."
 
-func freeText(m MemberView) string {
+func freeSpaceText(m MemberView) string {
 	switch {
 	case m.Space != "ok":
 		return strings.ToUpper(m.Space)

@@ -26,7 +26,7 @@ type problem struct {
 // nil if that server doesn't respond.
 func Inspect(ctx context.Context, data, listen string) (*health.Verdict, chat.HealthSample) {
 	v, self := askFromServer(ctx, data, listen)
-	look, ok := v.warningLook(self)
+	look, ok := v.warningInput(self)
 	if !ok {
 		return nil, look
 	}
@@ -52,9 +52,9 @@ func askFromServer(ctx context.Context, data, listen string) (v *View, self stri
 	return AskWithKeys(ctx, addresses, keys), serverdir.NodeName(home.ID)
 }
 
-// warningLook converts the view into the input of chat.WarningDebouncer for the server named self. ok is false if that
+// warningInput converts the view into the input of chat.WarningDebouncer for the server named self. ok is false if that
 // server didn't respond.
-func (v *View) warningLook(self string) (l chat.HealthSample, ok bool) {
+func (v *View) warningInput(self string) (l chat.HealthSample, ok bool) {
 	l.IsLeader = v.Leader == self
 	l.NoMajority = v.Leader == ""
 	l.LeaderFor = v.leaderDuration()
@@ -62,7 +62,7 @@ func (v *View) warningLook(self string) (l chat.HealthSample, ok bool) {
 		if m.State == "down" {
 			l.UnresponsiveServers = append(l.UnresponsiveServers, m.ID)
 		} else if m.ID == self {
-			l.OpenTopics = m.toldWarnings
+			l.OpenTopics = m.announcedWarnings
 			ok = true
 		}
 		if m.SlowDisk {
@@ -71,7 +71,7 @@ func (v *View) warningLook(self string) (l chat.HealthSample, ok bool) {
 	}
 	for _, text := range v.Wrong {
 		l.Problems = append(l.Problems,
-			chat.Warn{Topic: truncateWarning(cmp.Or(v.topics[text], topicFromText(text))), Text: truncateWarning(text)})
+			chat.Warn{Topic: truncateWarning(cmp.Or(v.topicByProblem[text], topicFromText(text))), Text: truncateWarning(text)})
 	}
 	for _, f := range v.Verdict.Findings {
 		if f.Cause == health.CatchingUp || f.Cause == health.CrashLoop {

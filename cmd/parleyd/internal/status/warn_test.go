@@ -15,7 +15,7 @@ func TestProblemsKeepTheirTopics(t *testing.T) {
 		r.Id = 1
 		r.Members = []*wire.MemberStatus{{Id: 1}}
 		r.WarningTopics = []string{"certificate"}
-		l, _ := judgeReplies(map[uint64]*wire.StatusReply{1: r}, between...).warningLook("n1")
+		l, _ := judgeReplies(map[uint64]*wire.StatusReply{1: r}, between...).warningInput("n1")
 		for _, w := range l.Problems {
 			list = append(list, w.Topic)
 			if len(w.Text) > chat.MaxWarning {
@@ -42,7 +42,7 @@ func TestWarningsOfTheClusterNameNoServer(t *testing.T) {
 	for id := range uint64(2) {
 		r := &wire.StatusReply{Id: id + 1, Members: []*wire.MemberStatus{{Id: id + 1}},
 			Warnings: []string{"it is not renewed"}, WarningTopics: []string{"cluster certificate of chat.test"}}
-		l, _ := judgeReplies(map[uint64]*wire.StatusReply{r.Id: r}).warningLook("n1")
+		l, _ := judgeReplies(map[uint64]*wire.StatusReply{r.Id: r}).warningInput("n1")
 		if len(l.Problems) != 1 || l.Problems[0].Topic != r.WarningTopics[0] {
 			t.Errorf("n%d reports %+v", r.Id, l.Problems)
 		}

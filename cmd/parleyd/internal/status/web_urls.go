@@ -22,7 +22,7 @@ type webAppView struct {
 	Taken   string `json:"usual_in_use,omitempty"`
 }
 
-func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
+func (v *View) findWebURLs(replies map[uint64]*wire.StatusReply) {
 	for _, m := range v.Members {
 		id, _ := serverdir.ParseNode(m.ID)
 		if r := replies[uint64(id)]; r.GetPage() != "" {
@@ -31,12 +31,12 @@ func (v *View) findPages(replies map[uint64]*wire.StatusReply) {
 	}
 }
 
-// printPages prints each server's web app URL. A fallback port is mentioned, but isn't a problem because the web app
+// printWebURLs prints each server's web app URL. A fallback port is mentioned, but isn't a problem because the web app
 // works there.
-func (v *View) printPages(w io.Writer) {
+func (v *View) printWebURLs(w io.Writer) {
 	defer v.printMissingHTTPS(w)
 	if v.onScreen && !slices.ContainsFunc(v.Pages, func(p webAppView) bool { return p.Taken != "" }) {
-		v.printPagesBriefly(w)
+		v.printWebURLsBriefly(w)
 		return
 	}
 	for _, p := range v.Pages {
@@ -53,8 +53,8 @@ func (v *View) printPages(w io.Writer) {
 	}
 }
 
-// printPagesBriefly prints one line for the URLs, and one for the servers' own addresses if they have any.
-func (v *View) printPagesBriefly(w io.Writer) {
+// printWebURLsBriefly prints one line for the URLs, and one for the servers' own addresses if they have any.
+func (v *View) printWebURLsBriefly(w io.Writer) {
 	var urls sharedTexts
 	var own []string
 	for _, p := range v.Pages {

@@ -18,8 +18,9 @@ import (
 
 // This file obtains a bucket's access key from the operator, and saves it.
 
-// accessKeyRemedy begins the list of the ways to pass an access key. The flag for a file differs between commands.
-const accessKeyRemedy = "run this command in a terminal, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+// accessKeyRemedyPrefix is the start of a hint that lists the ways to pass an access key. Each caller appends its own
+// flag for a credentials file.
+const accessKeyRemedyPrefix = "run this command in a terminal, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
 
 var errNoAccessKey = errors.New("there is no access key for this bucket")
 
@@ -36,7 +37,7 @@ func promptAccessKey(ctx context.Context, io cli.Stdio) (*bucket.Credentials, er
 	return new(bucket.StaticCredentials(id, secret)), err
 }
 
-// readAccessKey reads the file of --credentials.
+// readAccessKey reads a bucket's access key from the file that was passed with --credentials.
 func readAccessKey(io cli.Stdio, file string, at bucket.Location) (*bucket.Credentials, error) {
 	c, err := readCredentials(io, file, at)
 	if err != nil {
@@ -47,7 +48,7 @@ func readAccessKey(io cli.Stdio, file string, at bucket.Location) (*bucket.Crede
 	return &c, nil
 }
 
-// maxCredentialsBytes limits the file of --credentials.
+// maxCredentialsBytes limits the size of the file that is passed with --credentials.
 const maxCredentialsBytes = 256 << 10
 
 func readCredentials(io cli.Stdio, file string, at bucket.Location) (none bucket.Credentials, err error) {
@@ -67,7 +68,7 @@ func readCredentials(io cli.Stdio, file string, at bucket.Location) (none bucket
 	return bucket.ReadCredentials(text, at)
 }
 
-// saveAccessKey adds a key to a data directory, which it creates if necessary.
+// saveAccessKey saves a bucket's access key in a data directory, which it creates if necessary.
 func saveAccessKey(w goio.Writer, key *bucket.Credentials, at bucket.Location, data string) (undo func() error, err error) {
 	if err = os.MkdirAll(data, 0o700); err == nil {
 		undo, err = key.SaveFor(at, data)

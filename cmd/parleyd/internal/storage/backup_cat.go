@@ -46,7 +46,7 @@ URL of the backups, and defaults to that of the server. Without a server, pass -
 					return cli.Usage("--recipient: %v", err)
 				}
 			}
-			return c.cat(cmd.Context(), std, append(args, "")[0])
+			return c.runCat(cmd.Context(), std, append(args, "")[0])
 		},
 	}
 	cli.DataFlag(cmd.Flags(), &c.data, cli.ThisServer)
@@ -59,19 +59,19 @@ URL of the backups, and defaults to that of the server. Without a server, pass -
 	return cmd
 }
 
-func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
+func (c *creation) runCat(ctx context.Context, std cli.Stdio, name string) error {
 	if cli.OnScreen(std) {
 		return cli.Fail(cli.ExitUsage, errors.New("cannot write a backup to a terminal"),
 			"add  > FILE.  With ssh, kubectl exec or docker exec, leave out -t")
 	}
-	if accessOf(ctx).point != nil {
+	if backupAccessFrom(ctx).point != nil {
 		cli.OutliveBrokenPipes()
-		if err := c.catWithFiles(ctx, std, name, true); err != nil {
+		if err := c.catWithAttachments(ctx, std, name, true); err != nil {
 			return err
 		}
-		return c.reportCat(std)
+		return c.reportMissingFromCat(std)
 	}
-	found, err := findScheduled(ctx, std.Err, c.data, name)
+	found, err := findScheduledBackup(ctx, std.Err, c.data, name)
 	if err != nil {
 		return err
 	}
@@ -83,23 +83,23 @@ func (c *creation) cat(ctx context.Context, std cli.Stdio, name string) error {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", found.Path(), err), otherBackupRemedy)
 	case manifest != nil && len(manifest.Files) == 0 && c.recipients == nil:
 		err = catUnchanged(ctx, std.Out, found)
-	case encrypted && accessOf(ctx).identities == nil:
+	case encrypted && backupAccessFrom(ctx).identities == nil:
 		return cli.Fail(cli.ExitNo,
 			fmt.Errorf("%s is encrypted, so its key is needed to add the attachments", found.Path()),
 			"pass the secret key on standard input:  --identity - < FILE")
 	default:
-		err = c.catWithFiles(ctx, std, found.Path(), encrypted)
+		err = c.catWithAttachments(ctx, std, found.Path(), encrypted)
 	}
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(cli.Remarks(std), "wrote %s\n", found.Path())
-	return c.reportCat(std)
+	return c.reportMissingFromCat(std)
 }
 
-func (c *creation) reportCat(std cli.Stdio) error {
-	fmt.Fprint(std.Err, c.files.list())
-	if n := c.files.unexpected(); n > 0 {
+func (c *creation) reportMissingFromCat(std cli.Stdio) error {
+	fmt.Fprint(std.Err, c.files.describeMissing())
+	if n := c.files.countUnexpectedlyMissing(); n > 0 {
 		return cli.Fail(cli.ExitNo, fmt.Errorf("the backup was written, but is missing %s", cli.CountOfFiles(n)),
 			"keep this backup, because it contains everything else")
 	}
@@ -117,7 +117,7 @@ func catUnchanged(ctx context.Context, out io.Writer, found schedule.ListedBacku
 	return explainUnwritten(CopyUntil(ctx, out, r))
 }
 
-func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, path string, encrypted bool) error {
+func (c *creation) catWithAttachments(ctx context.Context, std cli.Stdio, path string, encrypted bool) error {
 	if encrypted && c.recipients == nil {
 		remembered, _ := setup.Recall(c.data) // on error, the operator must pass --recipient
 		c.recipients, _ = schedule.ParseRecipients(remembered[schedule.RecipientKey])
@@ -140,10 +140,10 @@ func (c *creation) catWithFiles(ctx context.Context, std cli.Stdio, path string,
 			from.addServer(c.data)
 		}
 		return explainUnwritten(stream(ctx, std.Out, func(w io.Writer) error {
-			return c.writeFrom(ctx, w, b, from, TempDir(c.scratch))
+			return c.writeWithAttachmentsFrom(ctx, w, b, from, TempDir(c.scratch))
 		}))
 	})
-	if exit, is := errors.AsType[*cli.Error](err); is && !opened && accessOf(ctx).point == nil {
+	if exit, is := errors.AsType[*cli.Error](err); is && !opened && backupAccessFrom(ctx).point == nil {
 		exit.Hint = cmp.Or(exit.Hint, "nothing was changed") + "; " + otherBackupRemedy
 	}
 	return err

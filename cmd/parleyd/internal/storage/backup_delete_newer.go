@@ -15,16 +15,16 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// The backups from before a restore, a failover or a rollback may go further than the point that the cluster went back
-// to. They are then the only copy of the rest, so backup delete says what they contain before it deletes them.
+// A restore, failover or rollback takes a cluster back to an earlier point. Older backups may then hold the only copy
+// of the data after that point, so parleyd backup delete describes that data before it deletes them.
 
-// describeOnlyCopies describes the data that only the selected leftovers in the folders have.
+// describeOnlyCopies describes the data whose only copy is in the backups that are about to be deleted.
 func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Folder) (list []string, err error) {
 	home, err := serverdir.LoadHome(data)
 	if err != nil {
 		return nil, err
 	}
-	access := accessOf(ctx)
+	access := backupAccessFrom(ctx)
 	access.credentialsDir = data
 	ctx = context.WithValue(ctx, backupAccessKey{}, access)
 	for _, f := range folders {
@@ -35,12 +35,12 @@ func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Fo
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, l.describeAbandoned(f.Leftovers)...)
+		list = append(list, l.describeRolledBackData(f.Leftovers)...)
 		if !slices.ContainsFunc(f.Leftovers, func(l schedule.Leftover) bool { return l.Kind == schedule.LeftoverBeforeRestore }) {
 			continue
 		}
 		for _, ancestor := range home.Ancestors {
-			if text := l.describeBeyond(ancestor); text != "" {
+			if text := l.describeDataAfterRestore(ancestor); text != "" {
 				list = append(list, cli.OneLine(l.name()+" has "+text))
 			}
 		}
@@ -48,8 +48,8 @@ func describeOnlyCopies(ctx context.Context, data string, folders []*schedule.Fo
 	return list, nil
 }
 
-// describeAbandoned names the leftovers that have what a rollback has undone, whatever their kind.
-func (l *backupLocation) describeAbandoned(leftovers []schedule.Leftover) (list []string) {
+// describeRolledBackData names the leftover backups, of any kind, that contain changes which a rollback has undone.
+func (l *backupLocation) describeRolledBackData(leftovers []schedule.Leftover) (list []string) {
 	for _, leftover := range leftovers {
 		folder, _, _ := strings.Cut(leftover.Name, " ")
 		isAbandonedLog := func(c *backuplog.Chain) bool {
@@ -62,11 +62,12 @@ func (l *backupLocation) describeAbandoned(leftovers []schedule.Leftover) (list 
 	return list
 }
 
-// describeBeyond describes what the location has of a former cluster after the restore's point, or returns "".
-func (l *backupLocation) describeBeyond(ancestor serverdir.Ancestor) string {
+// describeDataAfterRestore describes the data that a former cluster backed up after the point from which the current
+// cluster was restored. It returns "" if there is none.
+func (l *backupLocation) describeDataAfterRestore(ancestor serverdir.Ancestor) string {
 	cluster := ancestor.Cluster[:8]
-	index, what := l.newestOf(cluster)
-	if b := l.laterSkipped(cluster, false, pointOf(max(index, ancestor.Index), time.Time{})); b != nil {
+	index, what := l.newestDataOf(cluster)
+	if b := l.findLaterSkippedBackup(cluster, false, unhashedPoint(max(index, ancestor.Index), time.Time{})); b != nil {
 		return "the unreadable backup " + b.Name + ", which may include messages that this cluster never had"
 	} else if index <= ancestor.Index {
 		return ""
@@ -74,7 +75,7 @@ func (l *backupLocation) describeBeyond(ancestor serverdir.Ancestor) string {
 	text := what + ", which this cluster never had and which may include messages"
 	for _, b := range l.Branches() {
 		if top := b.Top(); top.Server.Cluster() == cluster && top.End.Index == index {
-			_ = l.withEnd(b, "", func(end *backup.Backup) error { // without the key, the text stays vague
+			_ = l.withLatestState(b, "", func(end *backup.Backup) error { // without the key, the description has no details
 				n, err := end.MessagesAfter(ancestor.Index)
 				if err == nil && end.Head.Index == index {
 					text = cli.Either(n == 0, "", fmt.Sprintf("%s that this cluster never had, up to %v",

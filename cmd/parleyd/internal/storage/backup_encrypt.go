@@ -76,11 +76,12 @@ func (c *creation) inServerDirectory(do func(work string) error) error {
 
 // willEncrypt predicts whether a manual backup will be encrypted, from the setting that the server has last seen.
 func (c *creation) willEncrypt() bool {
-	known, _ := remembered.Load(c.data) // useClusterKeys has the last word
+	known, _ := remembered.Load(c.data) // on error, useClusterKeys still decides correctly
 	return c.recipients != nil || (!c.unencrypted && known[schedule.RecipientKey] != "")
 }
 
-// useClusterKeys encrypts a manual backup for the keys in its own rows, unless the operator has chosen otherwise.
+// useClusterKeys encrypts a manual backup for the keys in the backed-up cluster's settings, unless the operator has
+// chosen otherwise.
 func (c *creation) useClusterKeys(b *backup.Backup) (err error) {
 	if c.scheduled || c.unencrypted || c.recipients != nil {
 		return nil
@@ -91,7 +92,7 @@ func (c *creation) useClusterKeys(b *backup.Backup) (err error) {
 	return nil
 }
 
-// reportEncryption names the keys of a manual backup.
+// reportEncryption prints the public keys for which a manual backup is encrypted.
 func (c *creation) reportEncryption(w io.Writer) {
 	if !c.scheduled && c.recipients != nil {
 		fmt.Fprintf(w, "encrypted for %s\n%s\n", settingtext.AbbreviateKeys(c.recipients.String()), backupcrypt.LostKeyWarning)

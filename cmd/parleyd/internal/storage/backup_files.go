@@ -56,12 +56,12 @@ func (c *creation) writeWhole(ctx context.Context, w io.Writer, b *backup.Backup
 	}
 	from := c.attachmentSources(b)
 	defer from.close()
-	return c.writeFrom(ctx, w, b, from, filepath.Dir(draft))
+	return c.writeWithAttachmentsFrom(ctx, w, b, from, filepath.Dir(draft))
 }
 
-// writeFrom writes a backup together with its attachments, which it takes from the given sources. It updates the
-// backup's checksum.
-func (c *creation) writeFrom(
+// writeWithAttachmentsFrom writes a backup together with its attachments, which it takes from the given sources. It
+// updates the backup's checksum.
+func (c *creation) writeWithAttachmentsFrom(
 	ctx context.Context, w io.Writer, b *backup.Backup, from *fileSources, scratch string,
 ) error {
 	c.files.wanted = b.Files
@@ -206,8 +206,8 @@ func (c *creation) share(
 // reportFiles prints the attachments missing from a finished backup. It returns an error if any aren't known to be
 // lost, unless --alone or --damaged was passed.
 func (c *creation) reportFiles(std cli.Stdio) error {
-	fmt.Fprint(std.Err, c.files.list())
-	n := c.files.unexpected()
+	fmt.Fprint(std.Err, c.files.describeMissing())
+	n := c.files.countUnexpectedlyMissing()
 	if n == 0 || c.alone || c.damaged {
 		return nil
 	}
@@ -218,19 +218,19 @@ func (c *creation) reportFiles(std cli.Stdio) error {
 // backupSources returns the attachment sources for a backup opened from file, followed by the sources that the operator
 // named.
 func backupSources(ctx context.Context, file string, b *backup.Backup, named []string) (*fileSources, error) {
-	s := &fileSources{credentialsDir: accessOf(ctx).credentialsDir}
+	s := &fileSources{credentialsDir: backupAccessFrom(ctx).credentialsDir}
 	var err error
-	p := accessOf(ctx).point
+	p := backupAccessFrom(ctx).point
 	if p == nil || b.Contents != backup.FilesExternal {
 		err = s.addBackup(ctx, file, b)
 	}
 	if p != nil && err == nil {
-		err = p.opened.addSources(s, b)
+		err = p.location.addAttachmentSources(s, b)
 	}
 	if err != nil {
 		return s, err
 	}
-	return s, s.addNamed(ctx, named)
+	return s, s.addSourcesFromFlag(ctx, named)
 }
 
 var errTruncatedBackup = errors.New("its end is missing or corrupt, but its rows are intact")
@@ -249,13 +249,13 @@ func verifyFiles(ctx context.Context, io cli.Stdio, file string, b *backup.Backu
 		return err
 	}
 	describeFiles(io.Out, t)
-	fmt.Fprint(io.Out, t.list())
+	fmt.Fprint(io.Out, t.describeMissing())
 	lacks := &missingFilesError{file, t}
 	switch {
 	case b.Contents == backup.CutShort:
 		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup),
 			"copy it again. If there is no intact copy, restore it with --damaged")
-	case t.unexpected() == 0:
+	case t.countUnexpectedlyMissing() == 0:
 		return nil
 	case b.Contents == backup.FilesExternal:
 		return cli.Fail(cli.ExitNo, lacks,
@@ -286,7 +286,7 @@ func restoreWithFiles(
 			if serverdir.DiskFull(err) {
 				return cli.Fail(cli.ExitDisk, fmt.Errorf("not enough space for the attachments: %w", err), noSpaceHint(dir))
 			} else if err == nil && !acceptsLoss {
-				return t.requireAll(b)
+				return t.requireNoneMissing(b)
 			}
 			return err
 		})
@@ -294,23 +294,25 @@ func restoreWithFiles(
 	return t, err
 }
 
-// requireAll fails if the restore of a backup is missing an attachment that the cluster hasn't marked as lost.
-func (t fileTally) requireAll(b *backup.Backup) error { return t.requireAllOr(b, "--accept-loss") }
+// requireNoneMissing fails if the restore of a backup is missing an attachment that the cluster hasn't marked as lost.
+func (t fileTally) requireNoneMissing(b *backup.Backup) error {
+	return t.requireNoneMissingOr(b, "--accept-loss")
+}
 
-// requireAllOr is requireAll for a command that needs other flags to continue.
-func (t fileTally) requireAllOr(b *backup.Backup, flags string) error {
-	if t.unexpected() == 0 {
+// requireNoneMissingOr is requireNoneMissing for a command that needs other flags to continue.
+func (t fileTally) requireNoneMissingOr(b *backup.Backup, flags string) error {
+	if t.countUnexpectedlyMissing() == 0 {
 		return nil
 	}
 	const maxListed = 20
-	missing := fileTally{missing: t.missing[:min(len(t.missing), maxListed)]}.list()
+	missing := fileTally{missing: t.missing[:min(len(t.missing), maxListed)]}.describeMissing()
 	if more := len(t.missing) - maxListed; more > 0 {
 		missing += fmt.Sprintf("and %d more\n", more)
 	}
 	if b.Contents == backup.FilesExternal {
 		missing += "Scheduled backups store their attachments in the " + backupfiles.FolderName + " folder next to the backup file.\n"
 	}
-	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot restore %s", cli.CountOfFiles(t.unexpected())),
+	return cli.Fail(cli.ExitNo, fmt.Errorf("cannot restore %s", cli.CountOfFiles(t.countUnexpectedlyMissing())),
 		"nothing was changed.\n"+missing+
 			"Try again, or pass another source with --files. To restore everything else, add "+flags+".")
 }
@@ -358,12 +360,12 @@ func reportSkippedFiles(w io.Writer, dir string, b *backup.Backup) {
 		cli.DirOf(dir).Command("parleyd files import SOURCE"))
 }
 
-// reportRestored prints which attachments were restored and which are missing.
-func reportRestored(w io.Writer, dir string, b *backup.Backup, t fileTally) {
+// reportRestoredAttachments prints which attachments were restored and which are missing.
+func reportRestoredAttachments(w io.Writer, dir string, b *backup.Backup, t fileTally) {
 	if len(t.wanted) > 0 {
-		fmt.Fprintf(w, "Restored %v.\n%s", t, t.list())
+		fmt.Fprintf(w, "Restored %v.\n%s", t, t.describeMissing())
 	}
-	if n := t.unexpected(); n > 0 {
+	if n := t.countUnexpectedlyMissing(); n > 0 {
 		fmt.Fprintf(w, "warning: this server is missing %s. Files that no server has will be marked as lost. To add copies later:  %s\n",
 			cli.CountOfFiles(n), cli.DirOf(dir).Command("parleyd files import SOURCE"))
 		if b.Contents == backup.FilesExternal {
@@ -380,7 +382,7 @@ func confirmRestoreAdvice(dir string, b *backup.Backup) string {
 	if b.HasBucket() {
 		waits = append(waits, "only reads the bucket")
 	}
-	if hasLocation(b) {
+	if hasBackupLocation(b) {
 		waits = append(waits, "keeps its backups on its own disk")
 	}
 	if hasDomain(b) {

@@ -115,7 +115,7 @@ func TestFilesAreFoundByTheURLOfABackup(t *testing.T) {
 	}
 	for _, name := range []string{"", "/monday.backup", "/parley-files"} {
 		from := fileSources{credentialsDir: data}
-		if err := from.addNamed(t.Context(), []string{s3.URL + "/backups" + name + "?region=test"}); err != nil {
+		if err := from.addSourcesFromFlag(t.Context(), []string{s3.URL + "/backups" + name + "?region=test"}); err != nil {
 			t.Fatal(err)
 		}
 		if missing, err := backupfiles.Copy(
@@ -133,7 +133,7 @@ func TestNewestBackupsFollowTheLog(t *testing.T) {
 	now := time.Now()
 	want := putBackup(t, folder, homeOf(1, 1), now.Add(-9*day), 40) + "\n  " + putBackup(t, folder, homeOf(1, 2), now.Add(-day), 30) + "\n  " +
 		putBackup(t, folder, homeOf(1, 1), now.Add(day), 20) + "  # dated in the future"
-	if hint, err := newestBackups(t.Context(), objstore.Dir(folder)); !strings.Contains(hint, ":\n  "+want) {
+	if hint, err := newestBackupsHint(t.Context(), objstore.Dir(folder)); !strings.Contains(hint, ":\n  "+want) {
 		t.Errorf("%s (%v), want %s", hint, err, want)
 	}
 }
@@ -148,7 +148,7 @@ func TestNewestBackupsListLinks(t *testing.T) {
 	if err := os.Symlink(file, link); err != nil {
 		t.Fatal(err)
 	}
-	if hint, err := newestBackups(t.Context(), objstore.Dir(dir)); !strings.Contains(hint, link) {
+	if hint, err := newestBackupsHint(t.Context(), objstore.Dir(dir)); !strings.Contains(hint, link) {
 		t.Errorf("%q (%v), want %s", hint, err, link)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// branchView is one history in the output of parleyd backup history.
+// branchView is one branch of a cluster's history, as shown by parleyd backup history.
 type branchView struct {
 	ID          string        `json:"id"`
 	Cluster     string        `json:"cluster"`
@@ -45,11 +45,11 @@ func (p pointView) String() string {
 
 type erasureView struct {
 	pointView
-	RestoreAt uint64 `json:"restore_at"` // the value of --at that precedes it
+	RestoreAt uint64 `json:"restore_at"` // the last log index before the erasure, for --at
 	What      string `json:"what"`
 }
 
-func viewOf(p backuplog.RestorePoint) pointView { return pointView{p.Index, p.Time()} }
+func pointViewOf(p backuplog.RestorePoint) pointView { return pointView{p.Index, p.Time()} }
 
 func newBackupHistory(std cli.Stdio) *cobra.Command {
 	var data, scratch string
@@ -95,11 +95,11 @@ func showHistory(ctx context.Context, std cli.Stdio, dir, scratch string, asJSON
 		} else if failure == nil && errors.Is(err, backuplog.ErrCorrupt) {
 			failure = cli.Fail(cli.ExitNo, errors.New(err.Error()), "the ranges above can still be restored")
 		} else if failure == nil && err != nil {
-			failure = l.explainReplay(err)
+			failure = l.explainReplayError(err)
 		}
 		views = append(views, view)
 	}
-	l.warnOfSkipped(std.Err)
+	l.warnOfSkippedBackups(std.Err)
 	if asJSON {
 		err = json.NewEncoder(std.Out).Encode(map[string]any{"v": 1, "branches": views})
 	} else {
@@ -111,13 +111,14 @@ func showHistory(ctx context.Context, std cli.Stdio, dir, scratch string, asJSON
 	return err
 }
 
-// readBranch replays a branch. It fails if any part is unusable, and the view then lists the other parts.
+// readBranch replays a branch of the history. If a part can't be replayed, it returns an error, and the view lists only
+// the other parts.
 func (l *backupLocation) readBranch(b backuplog.Branch, scratch string) (v branchView, failure error) {
 	top := b.Top()
 	v = branchView{top.ID, top.Server.Cluster(), top.IsAbandoned, []rangeView{}, []erasureView{}, describeBranch(b)}
 	ranges, failure := l.Ranges(b)
 	if len(ranges) > 0 {
-		_, notLatest := l.choose(backuplog.Target{Branch: top.ID})
+		_, notLatest := l.chooseRoutes(backuplog.Target{Branch: top.ID})
 		failure = cmp.Or(notLatest, failure)
 	}
 	for _, route := range slices.Backward(ranges) {
@@ -126,7 +127,7 @@ func (l *backupLocation) readBranch(b backuplog.Branch, scratch string) (v branc
 	return v, failure
 }
 
-// readRoute adds the usable parts of a route to v.
+// readRoute replays a full backup and the segments that follow it, and adds the ranges that can be restored to v.
 func (l *backupLocation) readRoute(v *branchView, route backuplog.RestorePath, scratch string) (err error) {
 	var result backuplog.ReplayResult
 	if route.Base.Index < route.To.Index {
@@ -141,13 +142,13 @@ func (l *backupLocation) readRoute(v *branchView, route backuplog.RestorePath, s
 		return err
 	}
 	if n := len(v.Ranges); n == 0 || route.Base.Index > v.Ranges[n-1].To.Index {
-		v.Ranges = append(v.Ranges, rangeView{viewOf(route.Base.RestorePoint), viewOf(route.To)})
+		v.Ranges = append(v.Ranges, rangeView{pointViewOf(route.Base.RestorePoint), pointViewOf(route.To)})
 	} else if route.To.Index > v.Ranges[n-1].To.Index {
-		v.Ranges[n-1].To = viewOf(route.To)
+		v.Ranges[n-1].To = pointViewOf(route.To)
 	}
 	for _, e := range result.Erasures {
 		if n := len(v.Erasures); n == 0 || e.Index > v.Erasures[n-1].Index {
-			v.Erasures = append(v.Erasures, erasureView{viewOf(e.RestorePoint), e.Index - 1, e.What})
+			v.Erasures = append(v.Erasures, erasureView{pointViewOf(e.RestorePoint), e.Index - 1, e.What})
 		}
 	}
 	return nil

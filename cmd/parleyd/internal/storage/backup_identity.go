@@ -34,13 +34,14 @@ type backupAccess struct {
 	dataDir, scratch string    // --data and --scratch, for spooling a piped backup
 
 	point *pointInTime // nil without --at
-	// unshipped is set only by recover. Other commands must show what would survive the loss of the server.
-	unshipped backuplog.UnshippedSpool
+	// unshippedSpool holds the segments that the server had not uploaded. Only recover sets it, because other commands
+	// must show what would survive the loss of the server.
+	unshippedSpool backuplog.UnshippedSpool
 }
 
 type backupAccessKey struct{}
 
-func accessOf(ctx context.Context) backupAccess {
+func backupAccessFrom(ctx context.Context) backupAccess {
 	a, _ := ctx.Value(backupAccessKey{}).(backupAccess)
 	return a
 }
@@ -75,7 +76,7 @@ func IdentityFlag(cmd *cobra.Command, std cli.Stdio) {
 		a := backupAccess{stdin: std.In, dataDir: flag("data"), scratch: flag("scratch"), point: point}
 		keysFrom := std
 		if hasKeys && backups > 0 {
-			if keysFrom.In, a.stdin, err = splitKeys(cmd.Context(), std); err != nil {
+			if keysFrom.In, a.stdin, err = splitKeysFromBackup(cmd.Context(), std); err != nil {
 				return err
 			}
 		}
@@ -129,9 +130,9 @@ var errTwoInputs = cli.Fail(cli.ExitUsage,
 	errors.New("only one input can be read from standard input, so pass a file to --identity"),
 	"to pipe both a key and its backup, send the key first:  cat KEY_FILE BACKUP | COMMAND")
 
-// splitKeys separates the secret keys from the backup that follows them on standard input. Piping both means that the
-// keys never have to be on this machine's disk.
-func splitKeys(ctx context.Context, std cli.Stdio) (keys, backup io.Reader, err error) {
+// splitKeysFromBackup separates the secret keys from the backup that follows them on standard input. Piping both means
+// that the keys never have to be on this machine's disk.
+func splitKeysFromBackup(ctx context.Context, std cli.Stdio) (keys, backup io.Reader, err error) {
 	if _, typed := cli.TerminalOf(std); typed {
 		return nil, nil, errTwoInputs
 	}
@@ -172,8 +173,8 @@ func readIdentities(file string, std cli.Stdio) (backupcrypt.Identities, error) 
 	return keys, nil
 }
 
-// keyError returns the error for a backup or backup folder whose key was not supplied.
-func keyError(name string, err error) error {
+// missingKeyError returns the error for a backup or backup folder whose key was not supplied.
+func missingKeyError(name string, err error) error {
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", name, err),
 		cli.Either(errors.Is(err, backupcrypt.ErrNoKey), identityRemedy,
 			"nothing was changed. A backup needs the key that was in use when it was created. Repeat --identity for each key that you have"))
@@ -190,14 +191,14 @@ func openDecrypted(ctx context.Context, f *os.File, name string) (*io.SectionRea
 	if n, _ := f.ReadAt(start, 0); !backupcrypt.IsEncrypted(start[:n]) { // backup.Read reports any read error
 		return io.NewSectionReader(f, 0, info.Size()), f, nil
 	}
-	a := accessOf(ctx)
+	a := backupAccessFrom(ctx)
 	plain, err := a.identities.DecryptAt(f, info.Size())
 	if err == nil {
 		return plain, f, nil
 	}
 	defer f.Close()
 	if backupcrypt.IsKeyError(err) {
-		return nil, nil, keyError(name, err)
+		return nil, nil, missingKeyError(name, err)
 	}
 	remedy := "nothing was changed. Copy it again"
 	if stream, unreadable := a.identities.Decrypt(f); unreadable == nil {

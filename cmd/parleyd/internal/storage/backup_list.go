@@ -49,8 +49,8 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 		found = append(found, list...)
 	}
 	if home, err := serverdir.LoadHome(data); err == nil {
-		own := historyOf(data, home)
-		found = slices.DeleteFunc(found, func(b schedule.ListedBackup) bool { return !own.has(b.Cluster) })
+		own := clusterHistoryOf(data, home)
+		found = slices.DeleteFunc(found, func(b schedule.ListedBackup) bool { return !own.hasPrefix(b.Cluster) })
 	}
 	if unread != nil && len(found) == 0 {
 		return nil, unread
@@ -61,12 +61,12 @@ func scheduledBackups(ctx context.Context, warnings io.Writer, data string) ([]s
 	return found, nil
 }
 
-// history lists the cluster IDs associated with a data directory: its current cluster, those that it was restored from,
-// and those whose data recover has set aside there.
-type history []string
+// clusterHistory lists the cluster IDs associated with a data directory: its current cluster, those that it was
+// restored from, and those whose data recover has set aside there.
+type clusterHistory []string
 
-func historyOf(data string, home *serverdir.Home) history {
-	ids := history{fmt.Sprintf("%x", home.Cluster)}
+func clusterHistoryOf(data string, home *serverdir.Home) clusterHistory {
+	ids := clusterHistory{fmt.Sprintf("%x", home.Cluster)}
 	for _, a := range home.Ancestors {
 		ids = append(ids, a.Cluster)
 	}
@@ -79,13 +79,13 @@ func historyOf(data string, home *serverdir.Home) history {
 	return ids
 }
 
-// has reports whether one of the cluster IDs starts with the given prefix.
-func (h history) has(id string) bool {
+// hasPrefix reports whether one of the cluster IDs starts with the given prefix.
+func (h clusterHistory) hasPrefix(id string) bool {
 	return slices.ContainsFunc(h, func(whole string) bool { return strings.HasPrefix(whole, id) })
 }
 
-// findScheduled returns the scheduled backup with the given name or path, or the newest one if name is empty.
-func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (schedule.ListedBackup, error) {
+// findScheduledBackup returns the scheduled backup with the given name or path, or the newest one if name is empty.
+func findScheduledBackup(ctx context.Context, warnings io.Writer, data, name string) (schedule.ListedBackup, error) {
 	list, err := scheduledBackups(ctx, warnings, data)
 	if err != nil {
 		return schedule.ListedBackup{}, err
@@ -103,9 +103,9 @@ func findScheduled(ctx context.Context, warnings io.Writer, data, name string) (
 		"to see the names, run parleyd backup list")
 }
 
-// newestBackups returns a hint that lists a folder's newest backups, for a user who passed the folder instead of a
+// newestBackupsHint returns a hint that lists a folder's newest backups, for a user who passed the folder instead of a
 // backup. It returns "" if there are no scheduled backups.
-func newestBackups(ctx context.Context, folder objstore.Store) (string, error) {
+func newestBackupsHint(ctx context.Context, folder objstore.Store) (string, error) {
 	found, err := schedule.List(ctx, folder)
 	if err != nil || len(found) == 0 {
 		return "", err
@@ -115,7 +115,7 @@ func newestBackups(ctx context.Context, folder objstore.Store) (string, error) {
 	for _, b := range found[:min(len(found), 10)] {
 		hint += "\n  " + shell.Path(b.Path()) + cli.Either(b.IsInFuture(), "  # dated in the future", "")
 	}
-	if owners, _ := backuplog.Servers(ctx, folder); len(owners) > 0 { // the hint is optional
+	if owners, _ := backuplog.Servers(ctx, folder); len(owners) > 0 { // an error only shortens the hint
 		hint = "this location has continuous backup: add  --at latest  to include every change.\nFor a full backup only, " + hint
 	}
 	return hint, nil

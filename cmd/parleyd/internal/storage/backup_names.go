@@ -20,10 +20,10 @@ func locateBackup(ctx context.Context, name string) (context.Context, string) {
 	if !schedule.IsBackupName(name) || cli.Exists(".", name) {
 		return ctx, name
 	}
-	access := accessOf(ctx)
+	access := backupAccessFrom(ctx)
 	usual, _ := cli.ServerDirs() // if nothing is found, the hint leads to backup list, which explains why
 	for _, data := range append([]string{access.dataDir}, usual...) {
-		found, err := findScheduled(ctx, io.Discard, data, name)
+		found, err := findScheduledBackup(ctx, io.Discard, data, name)
 		if err != nil {
 			continue
 		}

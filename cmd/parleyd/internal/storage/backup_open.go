@@ -17,7 +17,7 @@ import (
 // openBackup opens and validates a backup file, and returns a function that closes it. name is used in error messages.
 func openBackup(ctx context.Context, file, name string) (*backup.Backup, func(), error) {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
-		hint, _ := newestBackups(ctx, objstore.Dir(file)) // the hint is optional
+		hint, _ := newestBackupsHint(ctx, objstore.Dir(file)) // the hint is optional
 		return nil, nil, cli.Fail(cli.ExitNo, fmt.Errorf("%s is a directory, not a backup file; nothing was changed",
 			name), cmp.Or(hint, "name the backup's file"))
 	}
@@ -33,7 +33,7 @@ func openAnyBackup(ctx context.Context, file, scratch string) (*backup.Backup, f
 	if !cli.IsStandardInput(file) && !cli.IsPipe(file) {
 		return openBackup(ctx, file, file)
 	}
-	a := accessOf(ctx)
+	a := backupAccessFrom(ctx)
 	f, err := StreamBuffer{Dirs: []string{TempDir(scratch)}, Data: a.dataDir}.Save(ctx, file, a.stdin)
 	if err != nil {
 		return nil, nil, err
@@ -60,7 +60,7 @@ func readBackup(ctx context.Context, f *os.File, name string) (*backup.Backup, f
 // withBackup opens and validates a backup from a file, stream or URL, and calls do with it. Streams and downloads are
 // spooled to scratch. With --at, file is a backup location, and the backup is replayed from it.
 func withBackup(ctx context.Context, file, scratch string, do func(*backup.Backup) error) error {
-	if accessOf(ctx).point != nil {
+	if backupAccessFrom(ctx).point != nil {
 		return withPointInTime(ctx, file, scratch, do)
 	}
 	return withOneBackup(ctx, file, scratch, do)

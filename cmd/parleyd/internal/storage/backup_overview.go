@@ -29,7 +29,7 @@ type backupOverview struct {
 	Losses    []schedule.Loss  `json:"losses"`
 }
 
-// backupView is one full backup.
+// backupView describes one full backup in the output of parleyd backup list.
 type backupView struct {
 	Name    string    `json:"name"`
 	Path    string    `json:"path"`
@@ -41,7 +41,7 @@ type backupView struct {
 	folder string
 }
 
-// restorableView is a range of points in time.
+// restorableView describes a range of points in time that can be restored.
 type restorableView struct {
 	rangeView
 	Cluster  string `json:"cluster"`
@@ -102,7 +102,7 @@ func (f *listFlags) run(ctx context.Context, std cli.Stdio, location string) err
 		fmt.Fprintln(std.Err, "warning: cannot list all of continuous backup:", cli.OneLine(err.Error()))
 	}
 	for _, r := range ranges {
-		o.Ranges = append(o.Ranges, restorableView{rangeView{viewOf(r.From), viewOf(r.To)}, r.Cluster, r.Location})
+		o.Ranges = append(o.Ranges, restorableView{rangeView{pointViewOf(r.From), pointViewOf(r.To)}, r.Cluster, r.Location})
 	}
 	if f.json {
 		err = json.NewEncoder(std.Out).Encode(o)
@@ -122,7 +122,8 @@ func (f *listFlags) run(ctx context.Context, std cli.Stdio, location string) err
 	return nil
 }
 
-// find returns the backups in a location, or the server's if it is empty, and what the server knows about them.
+// find returns the backups in a location, and the results of the server's own checks of them. An empty location selects
+// the server's backups.
 func (f *listFlags) find(
 	ctx context.Context, warnings io.Writer, location string,
 ) (list []schedule.ListedBackup, findings schedule.Findings, err error) {
@@ -137,7 +138,7 @@ func (f *listFlags) find(
 	credentialsDir := cli.Either(bucket.HasEnvCredentials(), "", f.data)
 	store := bucket.OpenStore(location, credentialsDir)
 	if (schedule.Plan{Dir: findings.Location}).IsLocation(location) {
-		findings.Location = store.Path("") // it may be spelled differently
+		findings.Location = store.Path("") // the server may spell the same location differently
 	} else {
 		findings = schedule.LoadFindings("")
 	}
@@ -194,7 +195,7 @@ func (o *backupOverview) printChecks(w io.Writer) {
 // acknowledgeTimeout limits the wait for a running server, which may be busy with a backup.
 const acknowledgeTimeout = 15 * time.Second
 
-// handleLosses acknowledges the losses that were shown, or says how to do that.
+// handleLosses acknowledges the lost backups that the command has listed, or prints how to acknowledge them.
 func (f *listFlags) handleLosses(ctx context.Context, w io.Writer, losses []schedule.Loss) error {
 	if len(losses) == 0 {
 		if f.acknowledge {

@@ -31,8 +31,8 @@ type restoreFlags struct {
 	setup.Founder
 	restoreChoices
 	advertise, credentials, scratch string
-	sources                         []string // additional attachment sources
-	damaged                         bool
+	attachmentSources               []string // additional attachment sources
+	acceptsDamaged                  bool
 	withoutFiles                    bool
 
 	isDefaultPoint  bool         // --at was not passed for a location
@@ -89,11 +89,11 @@ which the others prompt for when you pass --cluster -. All must restore the same
 	cmd.Flags().StringVar(&f.credentials, "credentials", "",
 		"read the bucket's access key from `FILE`, or from standard input with -")
 	cmd.Flags().StringVar(&f.Cluster, "cluster-name", "", "the cluster's `NAME` (default: the name in the backup)")
-	cmd.Flags().BoolVar(&f.damaged, "damaged", false,
+	cmd.Flags().BoolVar(&f.acceptsDamaged, "damaged", false,
 		"accept a backup whose attachment section is truncated, and restore the remaining attachments")
 	cmd.Flags().BoolVar(&f.withoutFiles, "without-files", false,
 		"skip attachments if they are in S3 or don't fit; you can add them later with parleyd files import")
-	sourcesFlag(cmd, &f.sources)
+	sourcesFlag(cmd, &f.attachmentSources)
 	PointInTimeFlags(cmd)
 	IdentityFlag(cmd, io)
 	cmd.Flags().StringVar(&f.scratch, "scratch", "",
@@ -101,17 +101,17 @@ which the others prompt for when you pass --cluster -. All must restore the same
 	return cmd
 }
 
-// prepare checks the flags, and asks for what they leave open. It returns the path or URL to read.
+// prepare validates the flags and prompts for missing values. It returns the backup's path or URL.
 func (f *restoreFlags) prepare(cmd *cobra.Command, io cli.Stdio, file string) (string, error) {
 	identities, _ := cmd.Flags().GetStringArray("identity") // IdentityFlag has declared it
-	piped := countStandardInput(slices.Concat(identities, f.sources, []string{file, f.Token}))
+	piped := countStandardInput(slices.Concat(identities, f.attachmentSources, []string{file, f.Token}))
 	switch {
 	case file == "-" && f.Token == "-":
 		return "", cli.Usage("the backup and the token cannot both come from standard input")
 	case cli.IsStandardInput(f.credentials) && piped > 0:
 		return "", cli.Usage("--credentials - cannot share standard input. Pass a file, or set AWS_ACCESS_KEY_ID and " +
 			"AWS_SECRET_ACCESS_KEY")
-	case f.withoutFiles && len(f.sources) > 0:
+	case f.withoutFiles && len(f.attachmentSources) > 0:
 		return "", cli.Usage("--files cannot be combined with --without-files")
 	}
 	if err := f.validate(); err != nil {
@@ -121,8 +121,8 @@ func (f *restoreFlags) prepare(cmd *cobra.Command, io cli.Stdio, file string) (s
 	if err := checkSource(file); err != nil {
 		return "", err
 	}
-	if p := accessOf(ctx).point; p != nil {
-		p.needsOnlyCluster = f.isDefaultPoint && p.target.Branch == ""
+	if p := backupAccessFrom(ctx).point; p != nil {
+		p.mustBeOnlyCluster = f.isDefaultPoint && p.target.Branch == ""
 	}
 	terminal := io
 	if piped > 0 {
@@ -130,7 +130,7 @@ func (f *restoreFlags) prepare(cmd *cobra.Command, io cli.Stdio, file string) (s
 		terminal, done = cli.ReopenTerminal(io)
 		defer done()
 	}
-	if err := f.chooseServer(cmd, terminal); err != nil {
+	if err := f.completeServerFlags(cmd, terminal); err != nil {
 		return "", err
 	}
 	ctx, err := f.obtainAccessKey(ctx, io, terminal, bucketOfBackup(ctx, file))
@@ -145,25 +145,25 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 	}
 	ctx := cmd.Context()
 	return withBackup(ctx, file, f.scratch, func(b *backup.Backup) error {
-		if b.Contents == backup.CutShort && !f.damaged && !f.withoutFiles {
+		if b.Contents == backup.CutShort && !f.acceptsDamaged && !f.withoutFiles {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", file, errTruncatedBackup), truncatedRemedy)
 		}
-		from, err := backupSources(ctx, file, b, f.sources)
+		from, err := backupSources(ctx, file, b, f.attachmentSources)
 		defer from.close()
 		if err != nil {
 			return err
 		}
-		r := restoration{flags: f, file: file, from: from, usesDefaultPeers: !cmd.Flags().Changed("peers")}
-		if r.review, err = newReview(&f.restoreChoices, b, f.scratch); err != nil {
+		r := restoreRun{flags: f, backupPath: file, attachmentSources: from, usesDefaultPeers: !cmd.Flags().Changed("peers")}
+		if r.restoreReview, err = newRestoreReview(&f.restoreChoices, b, f.scratch); err != nil {
 			return err
 		}
-		if err := cmp.Or(r.readSources(ctx, file), r.check()); err != nil {
+		if err := cmp.Or(r.readAllLaterData(ctx, file), r.check()); err != nil {
 			return err
 		}
 		err = f.Found(cmd, io, setup.Founding{
 			Command: "parleyd backup restore FILE --name NAME",
-			Birth:   r.birth,
-			Create:  func(dir string, h serverdir.Home) error { return r.create(ctx, io.Err, dir, h) },
+			Birth:   r.newClusterConfig,
+			Create:  func(dir string, h serverdir.Home) error { return r.createDataDir(ctx, io.Err, dir, h) },
 		})
 		if err != nil {
 			return err
@@ -178,45 +178,49 @@ func restoreBackup(cmd *cobra.Command, io cli.Stdio, f *restoreFlags, file strin
 
 const truncatedRemedy = "nothing was changed. Copy the backup again. If there is no complete copy, add --damaged"
 
-// restoration is one run of parleyd backup restore, after its review.
-type restoration struct {
-	*review
-	flags            *restoreFlags
-	file             string
-	from             *fileSources
-	usesDefaultPeers bool
-	dir              string // the new data directory
+// restoreRun is the part of parleyd backup restore that creates the data directory, after the backup has been compared
+// with later data.
+type restoreRun struct {
+	*restoreReview
+	flags             *restoreFlags
+	backupPath        string
+	attachmentSources *fileSources
+	usesDefaultPeers  bool
+	dir               string // the new data directory
 }
 
-// birth returns the new cluster's configuration on the first founder.
-func (r *restoration) birth(members []serverdir.Member) (serverdir.Birth, error) {
+// newClusterConfig returns the new cluster's initial configuration. It is called only on the first of the initial
+// servers.
+func (r *restoreRun) newClusterConfig(members []serverdir.Member) (serverdir.Birth, error) {
 	b := r.backup
 	birth, err := b.BirthAt(cmp.Or(r.flags.Cluster, b.Head.Name), members, time.Now())
 	if err != nil {
 		return birth, cli.Usage("--peers: %v", err)
 	}
-	r.amend(&birth, restoredBackup(b))
+	r.amendBackup(&birth, describeRestoreForAudit(b))
 	b.Seal(&birth)
 	return birth, nil
 }
 
-// followFirstFounder fails unless this founder comes to the same changes as the one that created the token.
-func (r *restoration) followFirstFounder(birth *serverdir.Birth) error {
+// checkMatchesFirstFounder fails unless this server would apply the same changes to the backup as the first server of
+// the new cluster, which created the token.
+func (r *restoreRun) checkMatchesFirstFounder(birth *serverdir.Birth) error {
 	b := r.backup
 	if len(r.diff.Changes()) == 0 {
-		if b.Founds(birth) { // the first founder has changed nothing
+		if b.Founds(birth) { // the first server has restored the backup unchanged
 			return nil
 		}
-		// A token from 0.9 stands for a log that only records the restore, and leaves the pending work.
+		// In a token from 0.9, the first server has only recorded the restore in the log, without dropping pending
+		// work.
 		plan := chat.NewRestorePlan(r.history.State.Clone(), r.history.Index, r.history.Time, int64(birth.Epoch))
-		plan.AddAuditEntry(restoredBackup(b))
+		plan.AddAuditEntry(describeRestoreForAudit(b))
 		b.Amend(plan.Commands)
 		if b.Founds(birth) {
 			return nil
 		}
 	}
-	r.amend(birth, restoredBackup(b))
-	if b.Founds(birth) || !strings.HasPrefix(birth.Backup, b.Sum) { // the restore reports another backup
+	r.amendBackup(birth, describeRestoreForAudit(b))
+	if b.Founds(birth) || !strings.HasPrefix(birth.Backup, b.Sum) { // a different backup is reported later
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, errors.New("the revocations and erasures on this server differ from those on the first server"),
@@ -224,10 +228,10 @@ func (r *restoration) followFirstFounder(birth *serverdir.Birth) error {
 			"Or restore only one server, and then add the others")
 }
 
-func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h serverdir.Home) (err error) {
+func (r *restoreRun) createDataDir(ctx context.Context, w io.Writer, dir string, h serverdir.Home) (err error) {
 	f := r.flags
 	if f.Token != "" {
-		if err := r.followFirstFounder(&h.Birth); err != nil {
+		if err := r.checkMatchesFirstFounder(&h.Birth); err != nil {
 			return err
 		}
 	}
@@ -235,32 +239,32 @@ func (r *restoration) create(ctx context.Context, w io.Writer, dir string, h ser
 	if f.withoutFiles {
 		err = restoreWithoutFiles(ctx, r.backup, dir, h)
 	} else {
-		files, err = restoreWithFiles(ctx, r.backup, dir, h, r.from, f.acceptLoss || f.damaged)
+		files, err = restoreWithFiles(ctx, r.backup, dir, h, r.attachmentSources, f.acceptLoss || f.acceptsDamaged)
 	}
-	if errors.Is(err, serverdir.ErrExists) && f.forgetAccessKey != nil { // the directory belongs to something else
+	if errors.Is(err, serverdir.ErrExists) && f.forgetAccessKey != nil { // the directory is not ours
 		err = errors.Join(err, f.forgetAccessKey())
 	}
 	if err != nil {
 		return setup.ExplainNotMade(dir, err, occupiedRemedy)
 	}
 	r.dir = dir
-	r.reportBackup(w, r.file, dir)
+	r.reportBackup(w, r.backupPath, dir)
 	if f.withoutFiles {
 		reportSkippedFiles(w, dir, r.backup)
 	}
-	reportRestored(w, dir, r.backup, files)
+	reportRestoredAttachments(w, dir, r.backup, files)
 	resumption := r.planResumption(ctx)
 	r.reportNextSteps(ctx, w, &h, resumption.Location != "")
-	if err := errors.Join(keepEnvironmentKey(ctx, w, r.file, dir), resumption.Save(dir, h.Epoch)); err != nil {
+	if err := errors.Join(saveAccessKeyFromEnvironment(ctx, w, r.backupPath, dir), resumption.Save(dir, h.Epoch)); err != nil {
 		return err
-	} else if hasLocation(r.backup) {
+	} else if hasBackupLocation(r.backup) {
 		return nil
 	}
-	return schedule.RecordWithheldLocation(DataDir(dir), scheduledLocation(ctx, r.file))
+	return schedule.RecordWithheldLocation(DataDir(dir), scheduledLocation(ctx, r.backupPath))
 }
 
 // reportBackup says which backup was restored, and what the operator has to check or enter again.
-func (r *review) reportBackup(w io.Writer, file, dir string) {
+func (r *restoreReview) reportBackup(w io.Writer, file, dir string) {
 	b := r.backup
 	server := cli.DirOf(dir)
 	fmt.Fprintf(w, "Restored %s, up to log entry %d.\n", StreamName(file), b.Head.Index)
@@ -279,12 +283,12 @@ func (r *review) reportBackup(w io.Writer, file, dir string) {
 	}
 }
 
-func (r *restoration) reportNextSteps(ctx context.Context, w io.Writer, h *serverdir.Home, resumesBackups bool) {
+func (r *restoreRun) reportNextSteps(ctx context.Context, w io.Writer, h *serverdir.Home, resumesBackups bool) {
 	if h.Settings.BackupEverySec == 0 && !h.Settings.ContinuousBackup && !resumesBackups {
 		fmt.Fprintln(w, "Backups are off on this server. To enable them, start it with --backups DIR.")
 	}
-	if r.history.State.BackupRecipient() != chat.UnconfirmedRecipient { // otherwise the review has said that backups wait
-		reportNextEncryption(ctx, w, r.file, r.backup)
+	if r.history.State.BackupRecipient() != chat.UnconfirmedRecipient { // otherwise the review has already warned
+		reportNextEncryption(ctx, w, r.backupPath, r.backup)
 	}
 	if hasDomain(r.backup) {
 		fmt.Fprintln(w,
@@ -308,7 +312,7 @@ func reportNextEncryption(ctx context.Context, w io.Writer, file string, b *back
 	if encryptsBackups(b) {
 		fmt.Fprintln(w, "Scheduled backups will be encrypted for the keys that were configured at the time of this backup. "+
 			"Don't leave a secret key on this machine.")
-	} else if bucket.IsURL(file) || accessOf(ctx).identities != nil {
+	} else if bucket.IsURL(file) || backupAccessFrom(ctx).identities != nil {
 		fmt.Fprintln(w, "warning: scheduled backups won't be encrypted, because backup-recipient was off at the time of "+
 			"this backup. Set it before you store backups in a bucket")
 	}
@@ -317,16 +321,16 @@ func reportNextEncryption(ctx context.Context, w io.Writer, file string, b *back
 // scheduledLocation returns the directory or URL of the scheduled backups that a backup is read from, or "" if the
 // backup is a separate file.
 func scheduledLocation(ctx context.Context, file string) string {
-	if accessOf(ctx).point == nil && !anyBackupName.MatchString(path.Base(strings.Split(file, "?")[0])) {
+	if backupAccessFrom(ctx).point == nil && !anyBackupName.MatchString(path.Base(strings.Split(file, "?")[0])) {
 		return ""
 	}
 	if bucket.IsURL(file) {
 		return bucketOfBackup(ctx, file)
 	}
-	if accessOf(ctx).point == nil {
+	if backupAccessFrom(ctx).point == nil {
 		file = filepath.Dir(file)
 	}
-	dir, _ := filepath.Abs(file) // on error, status doesn't name the location
+	dir, _ := filepath.Abs(file) // on error, parleyd status omits the location
 	return dir
 }
 
@@ -336,14 +340,14 @@ func bucketOfBackup(ctx context.Context, file string) string {
 	if err != nil {
 		return ""
 	}
-	if accessOf(ctx).point == nil {
+	if backupAccessFrom(ctx).point == nil {
 		at, _ = at.Split()
 	}
 	return at.String()
 }
 
-// hasLocation reports whether the backed-up cluster has a backup location among its settings.
-func hasLocation(b *backup.Backup) bool { return hasRows(b, "backup_location") }
+// hasBackupLocation reports whether the backed-up cluster has a backup location among its settings.
+func hasBackupLocation(b *backup.Backup) bool { return hasRows(b, "backup_location") }
 
 // hasDomain reports whether the backed-up cluster has a domain configured.
 func hasDomain(b *backup.Backup) bool { return hasRows(b, "domain") }

@@ -22,8 +22,9 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// The usual restore is given only a location and a key. This file supplies the rest from defaults and prompts, before
-// the long part of the restore begins: the point, the server's name and address, and the bucket's access key.
+// An operator usually passes only a backup location and a key to parleyd backup restore. This file gets the other
+// inputs from defaults and prompts, before the slow part begins: the point in time, the server's name and address, and
+// the bucket's access key.
 
 // defaultToLatest sets --at to latest if the argument is a backup location and no point was passed.
 func (f *restoreFlags) defaultToLatest(cmd *cobra.Command, args []string) error {
@@ -64,17 +65,17 @@ func checkSource(name string) error {
 const occupiedRemedy = "nothing was changed, because a restore never overwrites data. Pass another --data, or move the " +
 	"data elsewhere"
 
-// checkUnoccupied fails if the data directory contains a server, so that the operator is asked nothing in vain.
-func (f *restoreFlags) checkUnoccupied() error {
+// checkDataDirUnused fails if the data directory already contains a server. It runs before any prompt.
+func (f *restoreFlags) checkDataDirUnused() error {
 	if !cli.Exists(f.Dir(), "node.json") {
 		return nil
 	}
 	return cli.Misconfigured(fmt.Errorf("%s %w: it already contains a server", f.Dir(), serverdir.ErrExists), occupiedRemedy)
 }
 
-// chooseServer completes --name, --peers and --listen. Without --name, --peers and --cluster, the new cluster has one
-// server, n1.
-func (f *restoreFlags) chooseServer(cmd *cobra.Command, terminal cli.Stdio) error {
+// completeServerFlags completes --name, --peers and --listen. Without --name, --peers and --cluster, the new cluster
+// has one server, n1.
+func (f *restoreFlags) completeServerFlags(cmd *cobra.Command, terminal cli.Stdio) error {
 	changed := cmd.Flags().Changed
 	hasMembers := changed("peers") || changed("cluster")
 	switch {
@@ -117,7 +118,7 @@ func (f *restoreFlags) chooseAddress(ctx context.Context, terminal cli.Stdio) (s
 		return "", cli.Fail(cli.ExitUsage, errors.New("the restore needs the new server's address"),
 			"nothing was changed. Run this command in a terminal, or pass --advertise HOST:PORT")
 	}
-	if err := f.checkUnoccupied(); err != nil {
+	if err := f.checkDataDirUnused(); err != nil {
 		return "", err
 	}
 	for {
@@ -161,7 +162,7 @@ func (f *restoreFlags) obtainAccessKey(ctx context.Context, std, terminal cli.St
 	if err != nil { // not a bucket
 		return ctx, nil
 	}
-	access := accessOf(ctx)
+	access := backupAccessFrom(ctx)
 	from := cmp.Or(access.credentialsDir, f.Dir())
 	isSaved, _ := bucket.HasSavedCredentials(from, at)
 	_, isTyped := cli.TerminalOf(terminal)
@@ -171,17 +172,17 @@ func (f *restoreFlags) obtainAccessKey(ctx context.Context, std, terminal cli.St
 		key, err = readAccessKey(std, f.credentials, at)
 	case bucket.HasEnvCredentials():
 		return ctx, nil
-	case isSaved || (!isTyped && cli.Exists(from, bucket.CredentialsFile)): // reading reports what is wrong with the file
+	case isSaved || (!isTyped && cli.Exists(from, bucket.CredentialsFile)): // a bad file is reported when it is read
 		access.credentialsDir = from
 		return context.WithValue(ctx, backupAccessKey{}, access), nil
 	case !isTyped:
-		return ctx, cli.Fail(cli.ExitNo, errNoAccessKey, accessKeyRemedy+"pass --credentials FILE")
+		return ctx, cli.Fail(cli.ExitNo, errNoAccessKey, accessKeyRemedyPrefix+"pass --credentials FILE")
 	default:
-		if err = f.checkUnoccupied(); err == nil {
+		if err = f.checkDataDirUnused(); err == nil {
 			key, err = promptAccessKey(ctx, terminal)
 		}
 	}
-	if err = cmp.Or(err, f.checkUnoccupied()); err != nil {
+	if err = cmp.Or(err, f.checkDataDirUnused()); err != nil {
 		return ctx, err
 	}
 	if _, err := bucket.Open(at, *key).Store().List(ctx, ""); err != nil {
@@ -194,11 +195,11 @@ func (f *restoreFlags) obtainAccessKey(ctx context.Context, std, terminal cli.St
 	return context.WithValue(ctx, backupAccessKey{}, access), nil
 }
 
-// keepEnvironmentKey saves the access key with which a location was read, unless the new server has one. A service
-// doesn't inherit the command's environment.
-func keepEnvironmentKey(ctx context.Context, w io.Writer, location, data string) error {
+// saveAccessKeyFromEnvironment saves the access key with which a location was read, unless the new server has one. A
+// service doesn't inherit the command's environment.
+func saveAccessKeyFromEnvironment(ctx context.Context, w io.Writer, location, data string) error {
 	at, err := bucket.Parse(location)
-	if err != nil || accessOf(ctx).point == nil || !bucket.HasEnvCredentials() {
+	if err != nil || backupAccessFrom(ctx).point == nil || !bucket.HasEnvCredentials() {
 		return nil
 	}
 	if isSaved, _ := bucket.HasSavedCredentials(data, at); isSaved {

@@ -177,8 +177,9 @@ func showSchedule(ctx context.Context, io cli.Stdio, data string) error {
 		return b.IsNewDamage || (b.Problem != "" && b.Name == list[0].Name)
 	})
 	if bad >= 0 && operator.IsServerRunning(data) {
-		backupProducer{data: data, home: home, plan: plan}.complain(io, schedule.ProblemReport{Command: "parleyd backup schedule",
-			Reason: list[bad].Name + ": " + list[bad].Problem, Files: list[bad].MissingFiles})
+		backupProducer{data: data, home: home, plan: plan}.reportCorruptBackups(io,
+			schedule.ProblemReport{Command: "parleyd backup schedule",
+				Reason: list[bad].Name + ": " + list[bad].Problem, Files: list[bad].MissingFiles})
 	}
 	if !hasGood {
 		return cli.Fail(cli.ExitNo, errors.New("this server has no valid backup yet"), remedy)

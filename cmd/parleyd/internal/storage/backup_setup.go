@@ -25,8 +25,8 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// parleyd backup setup checks all that it can before it changes anything. Only the server can show that backups really
-// work, so each change is recorded with its inverse, and a later failure undoes them all.
+// parleyd backup setup validates as much as possible before it changes anything. Only the running server can prove that
+// backups work, so the command records how to undo each change, and undoes them all if a later step fails.
 
 func newBackupSetup(io cli.Stdio) *cobra.Command {
 	s := &backupSetup{io: io, sameDiskFlag: "--same-disk"}
@@ -69,7 +69,7 @@ the setting.`,
 	return cmd
 }
 
-// backupSetup is one run of parleyd backup setup, or the same part of parleyd init.
+// backupSetup is one run of parleyd backup setup, or of parleyd init --backup-setup.
 type backupSetup struct {
 	io                                        cli.Stdio
 	data, credentialsFile, recipient, scratch string
@@ -77,27 +77,28 @@ type backupSetup struct {
 	allowsSameDisk bool
 	sameDiskFlag   string // the flag that sets allowsSameDisk
 
-	location    string
-	wasEmpty    bool                // the location contained nothing at the start
-	credentials *bucket.Credentials // to be saved; nil if the server needs no new ones
-	identities  backupcrypt.Identities
-	isNewKey    bool
+	location         string
+	wasLocationEmpty bool                // the location contained nothing at the start
+	credentials      *bucket.Credentials // to save for the server; nil if it has usable ones
+	identities       backupcrypt.Identities
+	isNewKey         bool
 
-	home     *serverdir.Home
-	plan     schedule.Plan     // of the server, at the start
-	settings map[string]string // of the cluster, at the start
-	undo     []func(context.Context) error
+	home      *serverdir.Home
+	plan      schedule.Plan     // the server's backup schedule before the setup
+	settings  map[string]string // the cluster's settings before the setup
+	undoSteps []func(context.Context) error
 }
 
 func (s *backupSetup) run(ctx context.Context, location string) error {
-	s.identities = accessOf(ctx).identities
+	s.identities = backupAccessFrom(ctx).identities
 	outside, err := s.readCluster(ctx, location)
 	if err != nil {
 		return err
 	}
 	err = s.checkLocation(ctx, s.plan.Dir, outside.Bucket.URL)
 	for _, step := range []func(context.Context) error{
-		s.saveCredentials, s.checkServerAccess, s.chooseKey, s.changeSettings, s.awaitFirstBackup, s.testRestore, s.keepDaily,
+		s.saveCredentials, s.checkServerAccess, s.chooseKey, s.changeSettings, s.awaitFirstBackup, s.testRestore,
+		s.keepDailySchedule,
 	} {
 		if err == nil {
 			err = step(ctx)
@@ -110,7 +111,7 @@ func (s *backupSetup) run(ctx context.Context, location string) error {
 	return nil
 }
 
-// readCluster reads the current settings, and rejects a server on which the location would have no effect.
+// readCluster reads the current settings. It fails if this server would ignore the cluster's backup location.
 func (s *backupSetup) readCluster(ctx context.Context, location string) (outside operator.ExternalServices, err error) {
 	if location != "" {
 		if s.location, err = setup.ParseBackupLocation(location); err != nil {
@@ -165,14 +166,14 @@ func (s *backupSetup) checkServerAccess(ctx context.Context) error {
 }
 
 func (s *backupSetup) changeSettings(ctx context.Context) error {
-	s.onFailure(s.removeNewBackups)
+	s.undoOnFailure(s.removeNewBackups)
 	// Both the first backup and a return to the default location change this setting.
-	s.onFailure(func(ctx context.Context) error { return s.resetSetting(ctx, chat.OffSiteBackupName) })
+	s.undoOnFailure(func(ctx context.Context) error { return s.resetSetting(ctx, chat.OffSiteBackupName) })
 	for _, set := range schedule.SetupCommands(s.location, s.recipient) {
 		if s.settings[set.Name] == set.Value {
 			continue
 		}
-		s.onFailure(func(ctx context.Context) error { return s.resetSetting(ctx, set.Name) }) // it may apply despite an error
+		s.undoOnFailure(func(ctx context.Context) error { return s.resetSetting(ctx, set.Name) }) // a failed call may still apply
 		if err := cli.SubmitOperatorCommand(ctx, s.data, set); err != nil {
 			return err
 		}
@@ -180,7 +181,7 @@ func (s *backupSetup) changeSettings(ctx context.Context) error {
 	return nil
 }
 
-// resetSetting gives a setting the value that it had at the start.
+// resetSetting restores the value that a setting had before the setup.
 func (s *backupSetup) resetSetting(ctx context.Context, name string) error {
 	old := chat.Set{Name: name, Value: s.settings[name]}
 	if old.Value == chat.UnconfirmedRecipient { // only a salvage or a restore can set that
@@ -198,16 +199,18 @@ func (s *backupSetup) resetSetting(ctx context.Context, name string) error {
 	return nil
 }
 
-// keepDaily makes the daily backups, which continuous backup implies, outlast that setting. It comes last because it
-// can't be undone: setting backup-every to off counts as a choice, which would end the safe default.
-func (s *backupSetup) keepDaily(ctx context.Context) error {
+// keepDailySchedule sets the daily backup schedule explicitly, so that it remains if continuous backup is turned off.
+// It runs last because it can't be undone: setting backup-every back to off would count as the operator's choice, and
+// disable the default schedule.
+func (s *backupSetup) keepDailySchedule(ctx context.Context) error {
 	if s.settings[schedule.DailyBackups.Name] != setup.Off {
 		return nil
 	}
 	return cli.SubmitOperatorCommand(ctx, s.data, schedule.DailyBackups)
 }
 
-// continuousTimeout is how long continuous backup may take to start after a full backup. It allows for a second one.
+// continuousTimeout is how long continuous backup may take to start after a full backup. It leaves time for a second
+// full backup.
 const continuousTimeout = 10 * time.Minute
 
 func (s *backupSetup) awaitFirstBackup(ctx context.Context) error {
@@ -249,7 +252,7 @@ func (s *backupSetup) testRestore(ctx context.Context) error {
 	}
 	var details strings.Builder
 	access := backupAccess{identities: s.identities, credentialsDir: s.data, dataDir: s.data, scratch: s.scratch,
-		point: &pointInTime{remarks: &details}}
+		point: &pointInTime{notesOutput: &details}}
 	quiet := cli.Stdio{In: s.io.In, Out: &details, Err: &details}
 	if err := verifyBackup(context.WithValue(ctx, backupAccessKey{}, access), quiet, s.location, s.scratch, nil); err != nil {
 		_, _ = goio.WriteString(s.io.Err, details.String())
@@ -259,8 +262,10 @@ func (s *backupSetup) testRestore(ctx context.Context) error {
 	return nil
 }
 
-// onFailure records how to undo a change.
-func (s *backupSetup) onFailure(undo func(context.Context) error) { s.undo = append(s.undo, undo) }
+// undoOnFailure records how to undo a change.
+func (s *backupSetup) undoOnFailure(undo func(context.Context) error) {
+	s.undoSteps = append(s.undoSteps, undo)
+}
 
 // rollBack undoes the changes in reverse order, even after Ctrl+C, and adds the outcome to cause. It stops at a change
 // that it can't undo, because that change may depend on the earlier ones.
@@ -271,7 +276,7 @@ func (s *backupSetup) rollBack(ctx context.Context, cause error) error {
 	exit, _ := errors.AsType[*cli.Error](cause)
 	exit = cmp.Or(exit, &cli.Error{Code: cli.ExitNo})
 	outcome := "nothing was changed" + cli.Either(s.isNewKey, ", and the new key is not in use", "")
-	for _, undo := range slices.Backward(s.undo) {
+	for _, undo := range slices.Backward(s.undoSteps) {
 		if err := undo(context.WithoutCancel(ctx)); err != nil {
 			outcome = fmt.Sprintf("not all changes could be undone, so keep the encryption key: %v", err)
 			break

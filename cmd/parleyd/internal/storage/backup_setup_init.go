@@ -99,7 +99,7 @@ func (s *backupSetup) createServer(create func() error) error {
 	if errors.Is(created, serverdir.ErrExists) { // the files belong to someone else
 		return created
 	}
-	s.onFailure(func(context.Context) error {
+	s.undoOnFailure(func(context.Context) error {
 		if absent != nil {
 			return os.RemoveAll(s.data)
 		}

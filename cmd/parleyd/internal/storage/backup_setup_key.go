@@ -18,7 +18,8 @@ import (
 // keyFileName is the name under which operators are told to save the secret key.
 const keyFileName = "parley-backups.key"
 
-// chooseKey sets s.recipient to the public keys that were passed, those of the cluster, those of --identity, or a new one.
+// chooseKey sets s.recipient, the public keys for which backups will be encrypted. In order of preference, it uses the
+// keys that were passed, the cluster's current keys, the keys from --identity, or a newly generated key.
 func (s *backupSetup) chooseKey(ctx context.Context) error {
 	current := s.settings[backupcrypt.Setting]
 	if s.recipient == "" && current != chat.UnconfirmedRecipient {
@@ -39,7 +40,7 @@ func (s *backupSetup) chooseKey(ctx context.Context) error {
 	if err != nil {
 		return cli.Usage("the public key cannot be used: %v", err)
 	}
-	if err := s.checkKeyLevel(ctx); err != nil {
+	if err := s.checkLevelSupportsKey(ctx); err != nil {
 		return err
 	}
 	if len(s.identities) > 0 && !s.identities.Match(keys) {
@@ -50,16 +51,16 @@ func (s *backupSetup) chooseKey(ctx context.Context) error {
 	return nil
 }
 
-func (s *backupSetup) checkKeyLevel(ctx context.Context) error {
-	if s.home == nil { // a new cluster starts at the newest level
+func (s *backupSetup) checkLevelSupportsKey(ctx context.Context) error {
+	if s.home == nil { // a new cluster starts at the newest feature level
 		return nil
 	}
 	return status.CheckBackupKeys(ctx, s.data, s.recipient)
 }
 
-// generateKey hands the secret key to the operator before any backup depends on it.
+// generateKey generates a key pair, and gives the secret key to the operator before any backup is encrypted for it.
 func (s *backupSetup) generateKey(ctx context.Context) error {
-	if isDiscarded(s.io.Out) {
+	if isDevNull(s.io.Out) {
 		return cli.Fail(cli.ExitUsage, errors.New("standard output is discarded, so the new secret key would be lost"),
 			"don't redirect it to "+os.DevNull+", or pass your own public key")
 	}
@@ -85,7 +86,7 @@ func (s *backupSetup) generateKey(ctx context.Context) error {
 	return err
 }
 
-func isDiscarded(w goio.Writer) bool {
+func isDevNull(w goio.Writer) bool {
 	f, isFile := w.(*os.File)
 	if !isFile {
 		return false

@@ -35,7 +35,7 @@ func (s *backupSetup) checkLocation(ctx context.Context, inUse ...string) error 
 		return err
 	}
 	entries, err := store.List(ctx, "")
-	s.wasEmpty = len(entries) == 0
+	s.wasLocationEmpty = len(entries) == 0
 	var notRemoved error
 	if err == nil {
 		notRemoved, err = objstore.Probe(ctx, store)
@@ -65,7 +65,8 @@ func (s *backupSetup) openLocation(ctx context.Context, inUse []string) (objstor
 	return bucket.Open(at, *cmp.Or(s.credentials, new(bucket.CredentialsOf(s.data)))).Store(), nil
 }
 
-// makeDirectory creates no parent, whose absence may mean that a disk isn't mounted.
+// makeDirectory creates the backup directory but not its parent, because a missing parent may mean that a disk isn't
+// mounted.
 func (s *backupSetup) makeDirectory() error {
 	switch err := os.Mkdir(s.location, 0o700); {
 	case errors.Is(err, fs.ErrExist):
@@ -73,7 +74,7 @@ func (s *backupSetup) makeDirectory() error {
 	case err != nil:
 		return cli.Fail(cli.ExitNo, err, "mount the disk, and create "+shell.Path(s.location)+" for the server's user")
 	}
-	s.onFailure(func(context.Context) error { return os.RemoveAll(s.location) })
+	s.undoOnFailure(func(context.Context) error { return os.RemoveAll(s.location) })
 	return nil
 }
 
@@ -93,7 +94,7 @@ func (s *backupSetup) newCredentials(ctx context.Context, at bucket.Location, in
 	case isNamed || (isSaved && !slices.ContainsFunc(inUse, isElsewhere)):
 		return nil, nil
 	case !isTyped:
-		return nil, cli.Misconfigured(errNoAccessKey, accessKeyRemedy+"pass the key in a file: see --help")
+		return nil, cli.Misconfigured(errNoAccessKey, accessKeyRemedyPrefix+"pass the key in a file: see --help")
 	}
 	return promptAccessKey(ctx, s.io)
 }
@@ -107,11 +108,12 @@ func (s *backupSetup) saveCredentials(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("save the access key: %w", err)
 	}
-	s.onFailure(func(context.Context) error { return undo() })
+	s.undoOnFailure(func(context.Context) error { return undo() })
 	return nil
 }
 
-// removeNewBackups deletes what the servers have written to a location that was empty, once the settings are undone.
+// removeNewBackups deletes the backups that were written to a previously empty location during a failed setup. The
+// settings must have been restored first.
 func (s *backupSetup) removeNewBackups(ctx context.Context) error {
 	if s.plan.Dir == s.location {
 		return nil
@@ -122,7 +124,7 @@ func (s *backupSetup) removeNewBackups(ctx context.Context) error {
 	}); err != nil {
 		return errors.New("the server still uses the new location")
 	}
-	if !s.wasEmpty { // status names any new backup as a leftover
+	if !s.wasLocationEmpty { // parleyd status reports any new backup as a leftover
 		return nil
 	}
 	s.awaitLastUpload(ctx)
@@ -153,7 +155,7 @@ func (s *backupSetup) awaitLastUpload(ctx context.Context) {
 func (s *backupSetup) awaitStatusWithoutLocation(ctx context.Context) {
 	folder, _, _ := strings.Cut(s.location, "?")
 	namesFolder := func(note string) bool { return strings.Contains(note, folder) }
-	_ = poll(ctx, cleanupTimeout, func() bool { // the undo is complete either way
+	_ = poll(ctx, cleanupTimeout, func() bool { // a timeout only leaves a stale warning
 		return !slices.ContainsFunc(status.AskLocal(ctx, s.data).GetLeftoverBackups(), namesFolder)
 	})
 }

@@ -111,7 +111,7 @@ func (c *creation) watchServer(ctx context.Context, home *serverdir.Home, arrivi
 		begin := time.Now()
 		probe, cancel := context.WithTimeout(ctx, majorityTimeout)
 		_, err := operator.ReadSettings(probe, c.data)
-		// Only a slow failure counts, because the request for the backup reports an immediate one itself.
+		// Report only a slow failure. The snapshot request reports an immediate failure itself.
 		late := err != nil && time.Since(begin) > majorityTimeout/2
 		<-probe.Done()
 		cancel()

@@ -64,9 +64,9 @@ checks its backups and takes a new one. Until then, parleyd status exits with 1.
 
 func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sources []string) error {
 	ctx, file = locateBackup(ctx, file)
-	writers := findWriters(ctx, file)
+	writers := findBackupProducers(ctx, file)
 	err := restoreAsTest(ctx, io, file, scratch, sources, writers)
-	if ctx.Err() != nil || !indicatesDamage(ctx, err) {
+	if ctx.Err() != nil || !indicatesCorruptBackup(ctx, err) {
 		return err
 	}
 	complaint := schedule.ProblemReport{Command: "parleyd backup verify", Reason: cli.OneLine(err.Error())}
@@ -76,7 +76,7 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 		}
 	}
 	for _, w := range writers {
-		w.complain(io, complaint)
+		w.reportCorruptBackups(io, complaint)
 	}
 	return err
 }
@@ -84,18 +84,18 @@ func verifyBackup(ctx context.Context, io cli.Stdio, file, scratch string, sourc
 func restoreAsTest(ctx context.Context, io cli.Stdio, file, scratch string, sources []string, writers []backupProducer) error {
 	places := []string{TempDir(scratch)}
 	// Use the backup's directory only without --identity, so that no plaintext is written next to an encrypted backup.
-	if scratch == "" && accessOf(ctx).identities == nil {
+	if scratch == "" && backupAccessFrom(ctx).identities == nil {
 		places = []string{filepath.Dir(file), os.TempDir()}
 	}
 	return withBackup(ctx, file, scratch, func(b *backup.Backup) error {
 		if file == "" {
-			file = accessOf(ctx).point.opened.path("")
+			file = backupAccessFrom(ctx).point.location.path("")
 		}
 		return InScratch(ctx, ScratchRemedy, places, func(own string) error {
 			if err := trialRestore(ctx, b, own); err != nil {
 				return scratchError(err, own, roomToRestore(int64(b.Head.Size)))
 			}
-			if err := checkIsLatest(ctx, b, writers); err != nil {
+			if err := checkHasLatestUploads(ctx, b, writers); err != nil {
 				return err
 			}
 			describeBackup(io.Out, file, b)
@@ -112,20 +112,20 @@ type missingFilesError struct {
 }
 
 func (e *missingFilesError) Error() string {
-	return fmt.Sprintf("%s is missing a valid copy of %s", e.backup, cli.CountOfFiles(e.unexpected()))
+	return fmt.Sprintf("%s is missing a valid copy of %s", e.backup, cli.CountOfFiles(e.countUnexpectedlyMissing()))
 }
 
 // backupProducer is a server on this machine that writes its scheduled backups to the location that is being verified.
 type backupProducer struct {
-	data       string
-	home       *serverdir.Home
-	plan       schedule.Plan
-	lastCopied uint64 // read before the location is listed
+	data            string
+	home            *serverdir.Home
+	plan            schedule.Plan
+	lastCopiedIndex uint64 // highest log index uploaded; read before the location is listed
 }
 
-// findWriters returns the servers whose location is file, or has the scheduled backup file.
-func findWriters(ctx context.Context, file string) (found []backupProducer) {
-	access := accessOf(ctx)
+// findBackupProducers returns the local servers that write their backups to file, or to the location that contains file.
+func findBackupProducers(ctx context.Context, file string) (found []backupProducer) {
+	access := backupAccessFrom(ctx)
 	location := file
 	if access.point == nil {
 		name := filepath.Base(file)
@@ -140,7 +140,7 @@ func findWriters(ctx context.Context, file string) (found []backupProducer) {
 	}
 	dirs := []string{access.dataDir}
 	if access.dataDir == "" {
-		dirs, _ = cli.ServerDirs() // a server that this user may not read can't be told
+		dirs, _ = cli.ServerDirs() // servers that this user can't read are skipped
 	}
 	for _, data := range dirs {
 		home, plan, err := loadHomeAndPlan(data, "backup verify")
@@ -151,7 +151,7 @@ func findWriters(ctx context.Context, file string) (found []backupProducer) {
 	return found
 }
 
-func (w backupProducer) complain(io cli.Stdio, c schedule.ProblemReport) {
+func (w backupProducer) reportCorruptBackups(io cli.Stdio, c schedule.ProblemReport) {
 	name := serverdir.NodeName(w.home.ID)
 	if err := schedule.ReportProblem(w.data, w.plan, c); err != nil {
 		fmt.Fprintf(io.Err, "warning: cannot notify %s that its backups are corrupt: %v\n", name, err)
@@ -160,19 +160,19 @@ func (w backupProducer) complain(io cli.Stdio, c schedule.ProblemReport) {
 	}
 }
 
-// checkIsLatest fails if the result of --at latest lacks changes that are known to have been uploaded.
-func checkIsLatest(ctx context.Context, b *backup.Backup, writers []backupProducer) error {
-	p := accessOf(ctx).point
+// checkHasLatestUploads fails if the result of --at latest lacks changes that are known to have been uploaded.
+func checkHasLatestUploads(ctx context.Context, b *backup.Backup, writers []backupProducer) error {
+	p := backupAccessFrom(ctx).point
 	if p == nil || !p.target.IsLatest() || p.target.Branch != "" {
 		return nil
 	}
 	var known uint64
 	for _, w := range writers {
 		if fmt.Sprintf("%x", w.home.Cluster) == b.Head.Cluster {
-			known = max(known, w.lastCopied)
+			known = max(known, w.lastCopiedIndex)
 		}
 	}
-	for _, chain := range p.opened.Chains {
+	for _, chain := range p.location.Chains {
 		if strings.HasPrefix(b.Head.Cluster, chain.Server.Cluster()) && !chain.IsAbandoned {
 			known = max(known, chain.End.Index)
 		}
@@ -185,11 +185,11 @@ func checkIsLatest(ctx context.Context, b *backup.Backup, writers []backupProduc
 		"take a full backup with parleyd backup now, and check what deletes objects from the backup location")
 }
 
-// indicatesDamage reports whether a verification has failed because of the backups, rather than because of the
+// indicatesCorruptBackup reports whether a verification has failed because of the backups, rather than because of the
 // operator's input, this machine or the network.
-func indicatesDamage(ctx context.Context, err error) bool {
+func indicatesCorruptBackup(ctx context.Context, err error) bool {
 	exit, hasCode := errors.AsType[*cli.Error](err)
-	switch point := accessOf(ctx).point; {
+	switch point := backupAccessFrom(ctx).point; {
 	case errors.As(err, new(*missingFilesError)):
 		return true
 	case !objstore.IsMissingOrCorrupt(err) || (hasCode && exit.Code != cli.ExitNo) || errors.Is(err, fs.ErrPermission):

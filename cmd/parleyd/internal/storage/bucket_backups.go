@@ -73,7 +73,7 @@ func withBucketBackup(ctx context.Context, url, scratch string, do func(*backup.
 	}
 	return InScratch(ctx, ScratchRemedy, []string{TempDir(scratch)}, func(own string) error {
 		kept := filepath.Join(own, "backup")
-		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).credentialsDir)),
+		switch err := downloadBackup(ctx, bucket.Open(folder, bucket.CredentialsOf(backupAccessFrom(ctx).credentialsDir)),
 			name, kept); {
 		case errors.Is(err, fs.ErrNotExist):
 			return chooseBackupError(ctx, folder, fmt.Errorf("there is no backup %s", at))
@@ -111,7 +111,7 @@ func downloadBackup(ctx context.Context, from *bucket.Bucket, name, file string)
 // chooseBackupError returns an error that lists a folder's newest backups. It doesn't pick one automatically, because
 // all servers of the new cluster must restore the same backup.
 func chooseBackupError(ctx context.Context, folder bucket.Location, why error) error {
-	hint, err := newestBackups(ctx, bucket.Open(folder, bucket.CredentialsOf(accessOf(ctx).credentialsDir)).Store())
+	hint, err := newestBackupsHint(ctx, bucket.Open(folder, bucket.CredentialsOf(backupAccessFrom(ctx).credentialsDir)).Store())
 	if err != nil {
 		return err
 	}

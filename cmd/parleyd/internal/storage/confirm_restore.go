@@ -76,7 +76,7 @@ func confirmRestore(ctx context.Context, io cli.Stdio, data string, yes bool) er
 		return err
 	}
 	fmt.Fprintln(io.Out, "Confirmed. This cluster now replaces the old one.")
-	backups.finish(ctx)
+	backups.takeFirstBackup(ctx)
 	return nil
 }
 

@@ -24,12 +24,13 @@ import (
 	"parley/realnet/progress"
 )
 
-// Confirming a restore resumes the backups: in the cluster's location if this machine has it, and otherwise where the
-// restore found them.
+// Confirming a restore resumes scheduled backups. They go to the cluster's backup location if this machine can use it,
+// and otherwise to the location from which the cluster was restored.
 
-// planResumption returns the location that the restored cluster should use if its own is of no use on this machine.
-func (r *restoration) planResumption(ctx context.Context) schedule.Resumption {
-	source := scheduledLocation(ctx, r.file)
+// planResumption returns the backup location that the restored cluster should switch to if this machine can't use the
+// configured one.
+func (r *restoreRun) planResumption(ctx context.Context) schedule.Resumption {
+	source := scheduledLocation(ctx, r.backupPath)
 	state := r.history.State
 	settings := r.backup.Head.Settings
 	if at, err := bucket.Parse(source); err == nil {
@@ -41,15 +42,16 @@ func (r *restoration) planResumption(ctx context.Context) schedule.Resumption {
 	isDefaultFolder := source == DataDir(r.dir).DefaultFolder || cli.Exists(filepath.Dir(source), "node.json")
 	usedDefaultFolder := settings.BackupEverySec != 0 && !settings.ContinuousBackup &&
 		state.BackupLocation() == "" && !state.ExpectsOffSiteBackup()
-	// A single file may have been copied to any directory.
-	if accessOf(ctx).point == nil || isDefaultFolder || usedDefaultFolder {
+	// Don't adopt the directory of a single backup file, which may have been copied anywhere.
+	if backupAccessFrom(ctx).point == nil || isDefaultFolder || usedDefaultFolder {
 		return schedule.Resumption{}
 	}
 	return schedule.Resumption{Location: source, Replaces: state.BackupLocation()}
 }
 
-// needsOtherLocation reports whether the setting backup-location is unset, or names a directory that is missing here.
-func needsOtherLocation(setting string) bool {
+// needsNewBackupLocation reports whether the setting backup-location is unset, or names a directory that is missing
+// here.
+func needsNewBackupLocation(setting string) bool {
 	_, err := os.Stat(setting)
 	return setting == "" || (!bucket.IsURL(setting) && os.IsNotExist(err))
 }
@@ -59,12 +61,12 @@ type backupResumption struct {
 	io   cli.Stdio
 	data string
 	// location is where the server will write its backups. It is empty if the server has --backups, if the cluster uses
-	// the default folders, or if isWaiting is true.
-	location string
-	missing  string     // the directory in the cluster's setting, if location replaces it
-	changes  []chat.Set // that make the cluster use location
-	// isWaiting is true if the cluster takes no backups until an operator chooses their key.
-	isWaiting bool
+	// the default folders, or if isWaitingForKey is true.
+	location       string
+	missingDir     string     // the directory in the cluster's setting, if location replaces it
+	settingChanges []chat.Set // the settings that switch the cluster to location
+	// isWaitingForKey is true if the cluster takes no backups until an operator chooses their key.
+	isWaitingForKey bool
 }
 
 func newBackupResumption(ctx context.Context, io cli.Stdio, data string) (*backupResumption, error) {
@@ -78,36 +80,36 @@ func newBackupResumption(ctx context.Context, io cli.Stdio, data string) (*backu
 		settings[s.Name] = s.Value
 	}
 	recipient := settings[backupcrypt.Setting]
-	if r.isWaiting = recipient == chat.UnconfirmedRecipient; r.isWaiting {
+	if r.isWaitingForKey = recipient == chat.UnconfirmedRecipient; r.isWaitingForKey {
 		return r, err
 	}
 	if setting := settings[chat.BackupLocationName]; setting != setup.Default {
 		r.location = setting
 	}
-	// If the setting differs from the backup's, an operator has chosen it since.
+	// If the setting differs from its value in the backup, an operator has changed it since the restore.
 	planned := schedule.LoadResumption(data)
 	isPlanned := planned.Location != "" && planned.Location != r.location && planned.Replaces == r.location
 	wouldExpose := bucket.IsURL(planned.Location) && recipient == setup.Off
-	if !isPlanned || wouldExpose || !needsOtherLocation(r.location) {
+	if !isPlanned || wouldExpose || !needsNewBackupLocation(r.location) {
 		return r, err
 	}
-	r.missing = r.location
+	r.missingDir = r.location
 	r.location = planned.Location
-	r.changes = []chat.Set{{Name: chat.BackupLocationName, Value: r.location}}
+	r.settingChanges = []chat.Set{{Name: chat.BackupLocationName, Value: r.location}}
 	if settings[schedule.DailyBackups.Name] == setup.Off {
-		r.changes = append(r.changes, schedule.DailyBackups)
+		r.settingChanges = append(r.settingChanges, schedule.DailyBackups)
 	}
 	return r, err
 }
 
-// describe returns the line for the list of a confirmation's effects, or "".
+// describe returns a line that tells the operator how the confirmation affects backups, or "".
 func (r *backupResumption) describe() string {
 	if r.location == "" {
 		return ""
 	}
 	text := "  - writes and prunes its backups in " + r.location
-	if r.missing != "" {
-		text += ", because " + r.missing + " doesn't exist on this machine"
+	if r.missingDir != "" {
+		text += ", because " + r.missingDir + " doesn't exist on this machine"
 	}
 	if r.isOnDataDisk() {
 		text += ". That directory is on the data disk, so it doesn't count as off-site"
@@ -119,15 +121,16 @@ func (r *backupResumption) isOnDataDisk() bool {
 	return !bucket.IsURL(r.location) && localdisk.OnServersDisk(r.location, r.data)
 }
 
-// prepare runs before the confirmation, which still holds the location back, so that an interrupted command can be
-// repeated. A missing access key doesn't block the confirmation, because the bucket may have been lost too.
+// prepare applies the backup settings before the restore is confirmed, so that an interrupted command can be repeated.
+// The servers don't use the location until the confirmation. A missing access key doesn't block the confirmation,
+// because the bucket may have been lost too.
 func (r *backupResumption) prepare(ctx context.Context, mayAsk bool) error {
 	if err := supplyAccessKey(ctx, r.io, r.data, r.location, mayAsk); ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())
 	} else if err != nil {
 		fmt.Fprintln(r.io.Err, "warning:", cli.OneLine(err.Error()))
 	}
-	for _, set := range r.changes {
+	for _, set := range r.settingChanges {
 		if err := cli.SubmitOperatorCommand(ctx, r.data, set); err != nil {
 			return err
 		}
@@ -135,10 +138,10 @@ func (r *backupResumption) prepare(ctx context.Context, mayAsk bool) error {
 	return nil
 }
 
-// finish takes the first backup. The confirmation has taken effect either way, so a failure is a warning, and the
-// status repeats it.
-func (r *backupResumption) finish(ctx context.Context) {
-	if r.isWaiting {
+// takeFirstBackup takes the first backup after the confirmation. A failure is only a warning, which parleyd status
+// repeats, because the confirmation has already taken effect.
+func (r *backupResumption) takeFirstBackup(ctx context.Context) {
+	if r.isWaitingForKey {
 		fmt.Fprintf(r.io.Err, "warning: backups wait until you choose their key and location, as the restore explained. "+
 			"To resume them with a new key, run:  %s\n", DataDir(r.data).Command("parleyd backup setup LOCATION"))
 		return

@@ -45,7 +45,7 @@ func (s *fileSources) addServer(data string) {
 func (s *fileSources) addPeers(data string) {
 	peers, err := realnet.DialFilePeers(data)
 	if err != nil { // reported only if an attachment isn't found elsewhere
-		s.addFailed("the other servers", err)
+		s.addFailingSource("the other servers", err)
 	}
 	for _, p := range peers {
 		s.list = append(s.list, backupfiles.RemoteSource(serverdir.NodeName(p.ID), p.Get))
@@ -65,7 +65,7 @@ func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 		added[url] = true
 		b, err := openBucket(data, url)
 		if err != nil {
-			s.addFailed("the bucket", err)
+			s.addFailingSource("the bucket", err)
 			continue
 		}
 		remote := backupfiles.RemoteSource("the bucket", func(ctx context.Context, f chat.File) (io.ReadCloser, error) {
@@ -81,7 +81,7 @@ func (s *fileSources) addBuckets(data string, rows *backup.FileRows) {
 	}
 }
 
-func (s *fileSources) addFailed(name string, err error) {
+func (s *fileSources) addFailingSource(name string, err error) {
 	// Drop the error chain, so that a missing key file isn't mistaken for a missing attachment.
 	why := errors.New(err.Error())
 	s.list = append(s.list, backupfiles.Source{Name: name,
@@ -108,7 +108,7 @@ func (s *fileSources) addBackup(ctx context.Context, file string, b *backup.Back
 
 func (s *fileSources) addFolder(ctx context.Context, dir string) {
 	s.list = append(s.list, backupfiles.FolderSource(dir, objstore.Dir(dir), ""),
-		backupfiles.EncryptedFolderSource(dir, objstore.Dir(dir), "", accessOf(ctx).identities))
+		backupfiles.EncryptedFolderSource(dir, objstore.Dir(dir), "", backupAccessFrom(ctx).identities))
 }
 
 // addBackupBucket adds the attachments of scheduled backups in a bucket. url may name the backup folder, one backup or
@@ -122,7 +122,7 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 		at = folder
 	}
 	p := bucket.Open(at, bucket.CredentialsOf(data)).Store()
-	keys := accessOf(ctx).identities
+	keys := backupAccessFrom(ctx).identities
 	both := backupfiles.Sources{
 		backupfiles.RemoteSource(at.String(), backupfiles.FolderSource(at.String(), p, backupfiles.FolderName).Get),
 		backupfiles.EncryptedFolderSource(at.String(), p, backupfiles.FolderName, keys),
@@ -131,13 +131,14 @@ func (s *fileSources) addBackupBucket(ctx context.Context, url, data string) err
 		slices.Reverse(both)
 	}
 	s.list = append(s.list, both...)
-	return checkHasKey(ctx, at.String(), p)
+	return checkDecryptionKeyGiven(ctx, at.String(), p)
 }
 
-// checkHasKey fails early if every backup in a folder or bucket needs a decryption key that was not supplied.
-func checkHasKey(ctx context.Context, name string, p objstore.Store) error {
-	if err := (backupfiles.Folder{Store: p}).CheckKeys(ctx, accessOf(ctx).identities); err != nil {
-		return keyError(name, err)
+// checkDecryptionKeyGiven fails early if every backup in a folder or bucket needs a decryption key that was not
+// supplied.
+func checkDecryptionKeyGiven(ctx context.Context, name string, p objstore.Store) error {
+	if err := (backupfiles.Folder{Store: p}).CheckKeys(ctx, backupAccessFrom(ctx).identities); err != nil {
+		return missingKeyError(name, err)
 	}
 	return nil
 }
@@ -148,20 +149,20 @@ func sourcesFlag(cmd *cobra.Command, to *[]string) {
 		"also look for attachments in `SOURCE`: a backup, a directory of scheduled backups, or a data directory (repeatable)")
 }
 
-// addNamed adds the sources that the operator specified.
-func (s *fileSources) addNamed(ctx context.Context, names []string) error {
+// addSourcesFromFlag adds the sources that the operator specified.
+func (s *fileSources) addSourcesFromFlag(ctx context.Context, names []string) error {
 	for _, name := range names {
-		if err := s.addOneNamed(ctx, name); err != nil {
+		if err := s.addSourceNamed(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
+func (s *fileSources) addSourceNamed(ctx context.Context, name string) error {
 	data := s.credentialsDir
 	if located, path := locateBackup(ctx, name); path != name {
-		data = accessOf(located).credentialsDir
+		data = backupAccessFrom(located).credentialsDir
 		name = path
 	}
 	if bucket.IsURL(name) {
@@ -183,9 +184,9 @@ func (s *fileSources) addOneNamed(ctx context.Context, name string) error {
 		if !cli.Exists(name, backupfiles.FolderName) {
 			return nil
 		}
-		return checkHasKey(ctx, name, objstore.Dir(name))
+		return checkDecryptionKeyGiven(ctx, name, objstore.Dir(name))
 	}
-	b, done, err := openAnyBackup(ctx, name, accessOf(ctx).scratch)
+	b, done, err := openAnyBackup(ctx, name, backupAccessFrom(ctx).scratch)
 	if err != nil {
 		return err
 	}
@@ -208,8 +209,8 @@ func (t fileTally) String() string {
 	return cli.AmountOfFiles(int64(len(t.wanted)-len(t.missing)), bytes)
 }
 
-// unexpected counts the missing attachments that the cluster hasn't marked as lost.
-func (t fileTally) unexpected() (n int64) {
+// countUnexpectedlyMissing counts the missing attachments that the cluster hasn't marked as lost.
+func (t fileTally) countUnexpectedlyMissing() (n int64) {
 	for _, m := range t.missing {
 		if m.State != chat.FileLost {
 			n++
@@ -218,8 +219,8 @@ func (t fileTally) unexpected() (n int64) {
 	return n
 }
 
-// list returns one line for each missing attachment.
-func (t fileTally) list() string {
+// describeMissing returns one line for each missing attachment.
+func (t fileTally) describeMissing() string {
 	var text strings.Builder
 	for _, m := range t.missing {
 		fmt.Fprintf(&text, "%s: %s: %s\n", cli.Either(m.State == chat.FileLost, "lost", "missing"),

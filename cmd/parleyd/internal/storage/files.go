@@ -48,8 +48,8 @@ const maxFilesShown = 50
 
 // fileSurvey lists the attachments that are lost or missing from some server, as reported by the running server.
 type fileSurvey struct {
-	home *serverdir.Home
-	list []replica.SurveyedFile // sorted by ID
+	home  *serverdir.Home
+	files []replica.SurveyedFile // sorted by ID
 }
 
 func fetchFileSurvey(ctx context.Context, data string) (s fileSurvey, err error) {
@@ -61,7 +61,7 @@ func fetchFileSurvey(ctx context.Context, data string) (s fileSurvey, err error)
 			page, err := operator.SurveyFiles(ctx, data, after)
 			more = err == nil && page.More && len(page.List) > 0
 			if err == nil {
-				s.list = append(s.list, page.List...)
+				s.files = append(s.files, page.List...)
 			}
 			return err
 		})
@@ -69,7 +69,7 @@ func fetchFileSurvey(ctx context.Context, data string) (s fileSurvey, err error)
 			return s, err
 		}
 		if more {
-			after = s.list[len(s.list)-1].ID
+			after = s.files[len(s.files)-1].ID
 		}
 	}
 	s.home, err = serverdir.LoadHome(data)
@@ -125,7 +125,7 @@ func listFiles(ctx context.Context, io cli.Stdio, data string, all, asJSON bool)
 	if err != nil {
 		return err
 	}
-	views := s.views(s.list)
+	views := s.views(s.files)
 	if asJSON {
 		return json.NewEncoder(io.Out).Encode(map[string]any{"v": 1, "files": views})
 	}
@@ -198,16 +198,16 @@ func markFilesLost(ctx context.Context, io cli.Stdio, data string, args []string
 	}
 	var chosen []replica.SurveyedFile
 	for _, id := range ids {
-		i, found := slices.BinarySearchFunc(s.list, id, func(f replica.SurveyedFile, id chat.FileID) int {
+		i, found := slices.BinarySearchFunc(s.files, id, func(f replica.SurveyedFile, id chat.FileID) int {
 			return cmp.Compare(f.ID, id)
 		})
-		if !found || (s.list[i].State == chat.FileStored &&
-			s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.list[i].Holders, id) })) {
+		if !found || (s.files[i].State == chat.FileStored &&
+			s.home.Configuration().Quorum(func(id raft.ID) bool { return slices.Contains(s.files[i].Holders, id) })) {
 			return cli.Fail(cli.ExitNo,
 				fmt.Errorf("nothing was changed: there is no file %d, or a majority or the bucket has it", id),
 				"to see which servers have each file, run parleyd files")
 		}
-		chosen = append(chosen, s.list[i])
+		chosen = append(chosen, s.files[i])
 	}
 	if err := printFileViews(io, s.views(chosen)); err != nil {
 		return err
@@ -275,7 +275,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	}
 	from := fileSources{credentialsDir: data}
 	defer from.close()
-	if err := from.addNamed(ctx, sources); err != nil {
+	if err := from.addSourcesFromFlag(ctx, sources); err != nil {
 		return err
 	}
 	runs := adminsocket.IsOpen(ctx, data)
@@ -289,7 +289,7 @@ func importFiles(ctx context.Context, io cli.Stdio, data, scratch string, source
 	); err != nil {
 		return cli.ExplainDataError(data, fmt.Errorf("import files: %w", err))
 	}
-	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.list())
+	fmt.Fprintf(io.Out, "imported %v\n%s", t, t.describeMissing())
 	if runs {
 		if err := operator.RescanFiles(ctx, data); err != nil {
 			return cli.Fail(cli.ExitNo, fmt.Errorf("cannot notify the server of the imported files: %w", err),
@@ -311,7 +311,7 @@ func findMissingFiles(ctx context.Context, data, scratch string, runs bool) (fil
 		if err != nil {
 			return nil, err
 		}
-		for _, f := range s.list {
+		for _, f := range s.files {
 			if !slices.Contains(f.Holders, s.home.ID) {
 				files = append(files, f.File)
 			}

@@ -38,14 +38,16 @@ import (
 
 // pointInTime is the state of a command that was given --at.
 type pointInTime struct {
-	target  backuplog.Target
-	remarks io.Writer
-	opened  *backupLocation       // set by withPointInTime
-	route   backuplog.RestorePath // likewise
-	// isInferred is true if several branches matched, and the command has found the one in use.
-	isInferred bool
-	// needsOnlyCluster is true if the operator chose neither a point nor a branch, and so may not know of other clusters.
-	needsOnlyCluster bool
+	target      backuplog.Target
+	notesOutput io.Writer
+	location    *backupLocation       // set by withPointInTime
+	route       backuplog.RestorePath // likewise
+	// isBranchInferred is true if several branches matched the target, and the command has picked the one that is in
+	// use.
+	isBranchInferred bool
+	// mustBeOnlyCluster is true if the operator chose neither a point nor a branch. The command must then fail if the
+	// location may hold another cluster's backups.
+	mustBeOnlyCluster bool
 }
 
 // PointInTimeFlags adds --at and --branch to a command that also calls IdentityFlag.
@@ -55,8 +57,8 @@ func PointInTimeFlags(cmd *cobra.Command) {
 	cmd.Flags().String("branch", "", "with --at: use the history with this `ID` from parleyd backup history")
 }
 
-// WorksWithoutServer reports whether a backup command's argument names all that it reads, so that it must not search for
-// a data directory. That is how backups are read after the loss of a machine.
+// WorksWithoutServer reports whether a backup command reads only the file or location in its argument. Such a command
+// must not search for a data directory, because it has to work after the loss of a machine.
 func WorksWithoutServer(cmd *cobra.Command, args []string) bool {
 	switch cmd.Parent().Name() + " " + cmd.Name() {
 	case "backup verify", "backup history", "backup list":
@@ -76,7 +78,7 @@ func parsePoint(cmd *cobra.Command, std cli.Stdio) (*pointInTime, error) {
 		return nil, nil
 	}
 	at := cmd.Flag("at").Value.String()
-	p := &pointInTime{target: backuplog.Target{Branch: cmd.Flag("branch").Value.String()}, remarks: std.Err}
+	p := &pointInTime{target: backuplog.Target{Branch: cmd.Flag("branch").Value.String()}, notesOutput: std.Err}
 	if index, err := strconv.ParseUint(at, 10, 63); at == "latest" || (err == nil && index > 0) {
 		p.target.Index = index
 		return p, nil
@@ -94,14 +96,14 @@ func parsePoint(cmd *cobra.Command, std cli.Stdio) (*pointInTime, error) {
 // backupLocation is a directory or bucket with full backups and segments.
 type backupLocation struct {
 	*backuplog.Archive
-	store   objstore.Store
-	ctx     context.Context // has the location's credentials
-	cluster string          // the abbreviated ID of the cluster in --data; may be empty
-	skipped []skippedBackup // sorted by name
+	store          objstore.Store
+	ctx            context.Context // has the location's credentials
+	localClusterID string          // the abbreviated ID of the cluster in --data; may be empty
+	skippedBackups []skippedBackup // sorted by name
 	// hasSegments is true if the location has been used for continuous backup.
 	hasSegments bool
-	// omitsClusters is true if the listing leaves out clusters that are not in the history of the server in --data.
-	omitsClusters bool
+	// omitsOtherClusters is true if the listing leaves out clusters that are not in the history of the server in --data.
+	omitsOtherClusters bool
 	// lineages has the lineage of each cluster that has a readable full backup, by its abbreviated ID.
 	lineages map[string]backup.Lineage
 }
@@ -118,9 +120,9 @@ var anyBackupName = regexp.MustCompile(`^(parley-[0-9a-f]{8}-n\d+-)\d{8}T\d{6}Z(
 // openLocation lists a backup location from which a point is to be restored. If dir is empty, it uses that of the
 // server in --data.
 func openLocation(ctx context.Context, dir string) (l *backupLocation, err error) {
-	access := accessOf(ctx)
+	access := backupAccessFrom(ctx)
 	if dir == "" {
-		if dir, err = ownLocation(access.dataDir); err != nil {
+		if dir, err = serverBackupLocation(access.dataDir); err != nil {
 			return nil, err
 		}
 		access.credentialsDir = access.dataDir
@@ -135,31 +137,32 @@ func openLocation(ctx context.Context, dir string) (l *backupLocation, err error
 		return nil, cli.Fail(cli.ExitNo, err,
 			"nothing was changed"+cli.Either(errors.Is(err, os.ErrNotExist), "; "+locationRemedy, ""))
 	}
-	if access.identities == nil && l.needsKey() {
-		return nil, keyError(dir, backupcrypt.ErrNoKey)
+	if access.identities == nil && l.needsDecryptionKey() {
+		return nil, missingKeyError(dir, backupcrypt.ErrNoKey)
 	} else if len(l.Backups) > 0 {
 		return l, nil
-	} else if n := len(l.skipped); n > 0 {
-		return nil, l.explainSkipped(l.skipped[n-1], "segments cannot be restored without a full backup")
+	} else if n := len(l.skippedBackups); n > 0 {
+		return nil, l.explainSkippedBackup(l.skippedBackups[n-1], "segments cannot be restored without a full backup")
 	}
 	return nil, cli.Fail(cli.ExitNo, fmt.Errorf("there are no scheduled backups in %s", dir),
 		"nothing was changed; "+locationRemedy)
 }
 
-// needsKey reports whether the location has segments or encrypted full backups that could not be read.
-func (l *backupLocation) needsKey() bool {
-	return l.hasSegments || slices.ContainsFunc(l.skipped, func(b skippedBackup) bool { return backupcrypt.IsKeyError(b.err) })
+// needsDecryptionKey reports whether the location has segments or encrypted full backups that could not be read.
+func (l *backupLocation) needsDecryptionKey() bool {
+	return l.hasSegments || slices.ContainsFunc(l.skippedBackups,
+		func(b skippedBackup) bool { return backupcrypt.IsKeyError(b.err) })
 }
 
 // listLocation lists a directory or bucket. It needs no key, but skips the full backups that it can't decrypt. If
-// withSpools is set, the listing includes what the server of a recovery had not uploaded.
+// withSpools is set, the listing includes the segments that the server being recovered had not uploaded.
 func listLocation(ctx context.Context, dir string, withSpools bool) (*backupLocation, error) {
-	access := accessOf(ctx)
+	access := backupAccessFrom(ctx)
 	l := &backupLocation{ctx: ctx, store: bucket.OpenStore(dir, access.credentialsDir),
 		lineages: map[string]backup.Lineage{}}
 	segments := l.store
 	if withSpools {
-		segments = access.unshipped.AddTo(segments)
+		segments = access.unshippedSpool.AddTo(segments)
 	}
 	defer progress.From(ctx).Start("listing the backups", 0, progress.Items)()
 	if err := l.list(ctx, segments, access.dataDir); err != nil {
@@ -170,7 +173,7 @@ func listLocation(ctx context.Context, dir string, withSpools bool) (*backupLoca
 
 const locationRemedy = "pass the directory or URL that you passed to backup setup or --backups, including any prefix"
 
-func ownLocation(data string) (string, error) {
+func serverBackupLocation(data string) (string, error) {
 	if data == "" {
 		return "", cli.Usage("pass the directory or URL of the backups, or --data DIR")
 	}
@@ -205,13 +208,13 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store, data st
 		}
 	}
 	if home, err := serverdir.LoadHome(data); err == nil && data != "" {
-		l.cluster = backuplog.ServerOf(schedule.Prefix(home)).Cluster()
-		own := historyOf(data, home)
-		isOther := func(name string) bool { return !own.has(ownerOf[name].Cluster()) }
+		l.localClusterID = backuplog.ServerOf(schedule.Prefix(home)).Cluster()
+		own := clusterHistoryOf(data, home)
+		isOther := func(name string) bool { return !own.hasPrefix(ownerOf[name].Cluster()) }
 		if related := slices.DeleteFunc(slices.Clone(names), isOther); len(related) > 0 {
-			l.omitsClusters = len(related) < len(names)
+			l.omitsOtherClusters = len(related) < len(names)
 			names = related
-			owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool { return !own.has(o.Cluster()) })
+			owners = slices.DeleteFunc(owners, func(o backuplog.ServerID) bool { return !own.hasPrefix(o.Cluster()) })
 		}
 	}
 	l.hasSegments = len(owners) > 0
@@ -219,26 +222,26 @@ func (l *backupLocation) list(ctx context.Context, place objstore.Store, data st
 	for _, name := range names {
 		b := backuplog.Backup{Name: name, Server: ownerOf[name], IsAbandoned: strings.HasSuffix(name, schedule.PreRollbackSuffix)}
 		var lineage backup.Lineage
-		if b.RestorePoint, lineage, err = peekPoint(ctx, l.store, name); err != nil {
-			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // if this fails too, laterSkipped uses the date
+		if b.RestorePoint, lineage, err = peekRestorePoint(ctx, l.store, name); err != nil {
+			b.Index, _ = backupfiles.Folder{Store: l.store}.IndexOf(ctx, name) // on error, its date is used instead
 			b.Date = dateOfBackup(schedule.TimeInName(name))
-			l.skipped = append(l.skipped, skippedBackup{b, err})
+			l.skippedBackups = append(l.skippedBackups, skippedBackup{b, err})
 			continue
 		}
 		backups = append(backups, b)
 		l.lineages[b.Server.Cluster()] = lineage
 	}
-	l.Archive, err = backuplog.OpenArchive(ctx, place, accessOf(ctx).identities, owners, backups)
+	l.Archive, err = backuplog.OpenArchive(ctx, place, backupAccessFrom(ctx).identities, owners, backups)
 	return err
 }
 
-// peekPoint returns the point and the lineage of a full backup, from its first bytes.
-func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.RestorePoint, backup.Lineage, error) {
+// peekRestorePoint returns the point and the lineage of a full backup, from its first bytes.
+func peekRestorePoint(ctx context.Context, p objstore.Store, name string) (backuplog.RestorePoint, backup.Lineage, error) {
 	var head backup.Head
 	var lineage backup.Lineage
 	err := backupfiles.Folder{Store: p}.OpenWithHeader(ctx, name, func(start []byte, r io.Reader) (err error) {
 		if backupcrypt.IsEncrypted(start) {
-			if r, err = accessOf(ctx).identities.Decrypt(r); err != nil {
+			if r, err = backupAccessFrom(ctx).identities.Decrypt(r); err != nil {
 				return err
 			}
 		}
@@ -260,63 +263,63 @@ func peekPoint(ctx context.Context, p objstore.Store, name string) (backuplog.Re
 // following second.
 func dateOfBackup(taken time.Time) int64 { return taken.Add(time.Second).UnixMilli() }
 
-// pointOf returns a point without a hash, for comparisons by index and date.
-func pointOf(index uint64, taken time.Time) backuplog.RestorePoint {
+// unhashedPoint returns a point without a hash, for comparisons by index and date.
+func unhashedPoint(index uint64, taken time.Time) backuplog.RestorePoint {
 	return backuplog.RestorePoint{Link: backuplog.Link{Index: index}, Date: dateOfBackup(taken)}
 }
 
 // withPointInTime implements withBackup for --at.
 func withPointInTime(ctx context.Context, dir, scratch string, do func(*backup.Backup) error) error {
-	p := accessOf(ctx).point
+	p := backupAccessFrom(ctx).point
 	l, err := openLocation(ctx, dir)
 	if err != nil {
 		return err
 	}
-	p.opened = l
-	p.target.Cluster = l.cluster
+	p.location = l
+	p.target.Cluster = l.localClusterID
 	target := p.target
 	_, err = l.Choose(target)
 	if choice, is := errors.AsType[*backuplog.AmbiguousTargetError](err); is && target.IsLatest() {
-		target.Branch = l.branchInUse(choice.Branches, scratch, p.remarks)
+		target.Branch = l.branchInUse(choice.Branches, scratch, p.notesOutput)
 	}
-	routes, err := l.choose(target)
+	routes, err := l.chooseRoutes(target)
 	if err != nil {
 		return err
 	}
 	p.route = routes[0]
-	p.isInferred = target.Branch != p.target.Branch
-	if p.needsOnlyCluster {
+	p.isBranchInferred = target.Branch != p.target.Branch
+	if p.mustBeOnlyCluster {
 		if err := l.checkOnlyCluster(p.route.Chain.Server.Cluster()); err != nil {
 			return err
 		}
 	}
-	remarks := p.remarks
-	if !l.hasSegments && accessOf(ctx).identities == nil { // there is nothing to replay
+	remarks := p.notesOutput
+	if !l.hasSegments && backupAccessFrom(ctx).identities == nil { // there is nothing to replay
 		fmt.Fprintf(remarks, "using the full backup %s\n", p.route.Base.Name)
 		remarks = nil
 	}
-	return l.withRoutes(routes, scratch, remarks, func(b *backup.Backup) error {
-		l.warnOfSkipped(p.remarks)
-		if t := p.unreached(); t != nil {
-			fmt.Fprintf(p.remarks, "warning: %s has later changes, up to %v, but no full backup to apply them to\n",
+	return l.withReplayedRoutes(routes, scratch, remarks, func(b *backup.Backup) error {
+		l.warnOfSkippedBackups(p.notesOutput)
+		if t := p.findUnreachableChain(); t != nil {
+			fmt.Fprintf(p.notesOutput, "warning: %s has later changes, up to %v, but no full backup to apply them to\n",
 				l.path(t.Server.Folder()), t.End)
 		}
 		return do(b)
 	})
 }
 
-// unreached returns a chain with later segments than the latest point that can be restored, or nil.
-func (p *pointInTime) unreached() *backuplog.Chain {
+// findUnreachableChain returns a chain of segments that goes beyond the latest restorable point, or nil.
+func (p *pointInTime) findUnreachableChain() *backuplog.Chain {
 	target := p.target
-	if p.isInferred {
+	if p.isBranchInferred {
 		target.Cluster = p.route.Chain.Server.Cluster()
 	}
-	return p.opened.UnreachableChain(target, p.route)
+	return p.location.UnreachableChain(target, p.route)
 }
 
-// withRoutes calls do with the point that the routes lead to. If remarks is nil, it says nothing about the replay, and
-// skips it for a point that is a full backup.
-func (l *backupLocation) withRoutes(
+// withReplayedRoutes replays one of the routes, each a full backup and its segments, and calls do with the result. If
+// remarks is nil, it prints nothing, and skips the replay if the target is itself a full backup.
+func (l *backupLocation) withReplayedRoutes(
 	routes []backuplog.RestorePath, scratch string, remarks io.Writer, do func(*backup.Backup) error,
 ) error {
 	if remarks == nil {
@@ -343,7 +346,7 @@ func (l *backupLocation) withRoutes(
 // older full backup or use another server's segments.
 func (l *backupLocation) replayFirstIntact(routes []backuplog.RestorePath, scratch, file string, remarks io.Writer) error {
 	var first error
-	isBroken := map[any]bool{} // by track or by the name of a full backup
+	isBroken := map[any]bool{} // keyed by chain, or by the name of a full backup
 	for _, route := range routes {
 		if isBroken[route.Chain] || isBroken[route.Base.Name] {
 			continue
@@ -351,7 +354,7 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.RestorePath, scrat
 		if first != nil {
 			fmt.Fprintln(remarks, "warning: trying another copy because the first one failed:", cli.OneLine(first.Error()))
 		}
-		_ = os.Remove(file) // of a failed attempt
+		_ = os.Remove(file) // left by a failed attempt
 		var result backuplog.ReplayResult
 		err := WriteSynced(file, func(w io.Writer) (err error) {
 			result, err = l.replay(route, scratch, w)
@@ -371,10 +374,10 @@ func (l *backupLocation) replayFirstIntact(routes []backuplog.RestorePath, scrat
 			isBroken[route.Base.Name] = true
 		}
 	}
-	return l.explainReplay(scratchError(first, scratch, 0))
+	return l.explainReplayError(scratchError(first, scratch, 0))
 }
 
-// replay opens a route's full backup and applies its entries. w is as in backuplog.Archive.Replay.
+// replay opens a route's full backup and applies the log entries after it. Unless w is nil, it writes the result to w.
 func (l *backupLocation) replay(route backuplog.RestorePath, scratch string, w io.Writer) (r backuplog.ReplayResult, err error) {
 	err = InScratch(l.ctx, ScratchRemedy, []string{scratch}, func(own string) error {
 		return withOneBackup(l.ctx, l.path(route.Base.Name), own, func(base *backup.Backup) (err error) {
@@ -385,13 +388,14 @@ func (l *backupLocation) replay(route backuplog.RestorePath, scratch string, w i
 	return r, err
 }
 
-// addSources adds the attachments of the full backups and of the segments.
-func (l *backupLocation) addSources(s *fileSources, b *backup.Backup) error {
+// addAttachmentSources adds the location's attachment folders as sources: those of the full backups and of continuous
+// backup.
+func (l *backupLocation) addAttachmentSources(s *fileSources, b *backup.Backup) error {
 	shipped, err := l.Attachments(l.path(backuplog.FolderName), b.Head.Cluster[:8], b.Files)
 	if err != nil {
 		return fmt.Errorf("list the attachments in %s: %w", l.path(backuplog.FolderName), err)
 	}
-	keys := accessOf(l.ctx).identities
+	keys := backupAccessFrom(l.ctx).identities
 	name := l.path(backupfiles.FolderName)
 	s.list = append(append(s.list, shipped...),
 		backupfiles.EncryptedFolderSource(name, l.store, backupfiles.FolderName, keys),

@@ -12,22 +12,22 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// After a restore, a location can hold the backups of several related clusters. The latest point is in the one that is
-// in use, so it needs no --branch if the others were replaced or were only tests.
+// After a restore, a location can hold the backups of several related clusters. This file finds the cluster that is in
+// use, so that --at latest needs no --branch if the other clusters were replaced or were only test restores.
 
-// candidate is a branch that may be the one in use.
-type candidate struct {
+// branchCandidate is a branch that may be the one in use.
+type branchCandidate struct {
 	backuplog.Branch
-	lineage       backup.Lineage
-	isUnconfirmed bool
-	hasOwnData    bool // it is unconfirmed, and has messages that the cluster before it doesn't
+	lineage                 backup.Lineage
+	isUnconfirmed           bool
+	hasMessagesSinceRestore bool // it is an unconfirmed restore with messages that its parent cluster lacks
 }
 
 // branchInUse returns the ID of the only branch that is neither replaced nor a test, or "" if there is no such branch.
 func (l *backupLocation) branchInUse(branches []backuplog.Branch, scratch string, remarks io.Writer) string {
-	var candidates []candidate
+	var candidates []branchCandidate
 	for _, b := range branches {
-		c, err := l.examine(b, scratch)
+		c, err := l.inspectBranch(b, scratch)
 		if err != nil { // the operator has to choose
 			return ""
 		}
@@ -49,47 +49,48 @@ func (l *backupLocation) branchInUse(branches []backuplog.Branch, scratch string
 	return left[0]
 }
 
-func (l *backupLocation) examine(b backuplog.Branch, scratch string) (candidate, error) {
-	c := candidate{Branch: b, lineage: l.lineages[b.Top().Server.Cluster()]}
+func (l *backupLocation) inspectBranch(b backuplog.Branch, scratch string) (branchCandidate, error) {
+	c := branchCandidate{Branch: b, lineage: l.lineages[b.Top().Server.Cluster()]}
 	if len(c.lineage) < 2 {
 		return c, nil
 	}
 	parent := c.lineage[len(c.lineage)-2]
-	parentEnd, _ := l.newestOf(parent.Cluster[:8])
-	err := l.withEnd(b, scratch, func(end *backup.Backup) (err error) {
+	parentEnd, _ := l.newestDataOf(parent.Cluster[:8])
+	err := l.withLatestState(b, scratch, func(end *backup.Backup) (err error) {
 		if c.isUnconfirmed, err = end.IsUnconfirmed(); err != nil || !c.isUnconfirmed {
 			return err
 		}
 		messages, err := end.MessagesAfter(min(parent.Index, parentEnd))
-		c.hasOwnData = messages > 0
+		c.hasMessagesSinceRestore = messages > 0
 		return err
 	})
 	return c, err
 }
 
-// whyNotInUse returns "" if c may be in use. Operators can forget to confirm a restore, so an unconfirmed cluster is
-// ruled out only if nothing is lost with it or the original went on running.
-func (l *backupLocation) whyNotInUse(c candidate, all []candidate) string {
-	isReplaced := slices.ContainsFunc(all, func(other candidate) bool {
+// whyNotInUse returns the reason why branch c can't be the one in use, or "". Operators can forget to confirm a
+// restore, so an unconfirmed cluster is ruled out only if it has no messages of its own or the original cluster kept
+// running.
+func (l *backupLocation) whyNotInUse(c branchCandidate, all []branchCandidate) string {
+	isReplaced := slices.ContainsFunc(all, func(other branchCandidate) bool {
 		return !other.isUnconfirmed && other.lineage.DescendsFrom(c.lineage)
 	})
-	hasRelative := slices.ContainsFunc(all, func(other candidate) bool {
+	hasRelative := slices.ContainsFunc(all, func(other branchCandidate) bool {
 		return c.lineage.DescendsFrom(other.lineage) || (!other.isUnconfirmed && c.lineage.IsRelatedTo(other.lineage))
 	})
 	if isReplaced {
 		return "a restored cluster was confirmed as its replacement"
-	} else if c.isUnconfirmed && hasRelative && (!c.hasOwnData || l.isOutlived(c.lineage)) {
+	} else if c.isUnconfirmed && hasRelative && (!c.hasMessagesSinceRestore || l.didParentKeepRunning(c.lineage)) {
 		return "it is an unconfirmed restore"
 	}
 	return ""
 }
 
-// isOutlived reports whether the cluster that another one was restored from went on changing afterwards.
-func (l *backupLocation) isOutlived(lineage backup.Lineage) bool {
+// didParentKeepRunning reports whether the cluster from which another one was restored kept changing after that restore.
+func (l *backupLocation) didParentKeepRunning(lineage backup.Lineage) bool {
 	if len(lineage) < 2 {
 		return false
 	}
-	const rounding = 1000 // of a full backup's date, in milliseconds
+	const rounding = 1000 // a full backup's date is rounded down to this many milliseconds
 	restoredAt := int64(lineage[len(lineage)-1].Epoch)
 	parent := lineage[len(lineage)-2].Cluster[:8]
 	return slices.ContainsFunc(l.Chains, func(c *backuplog.Chain) bool {
@@ -97,10 +98,10 @@ func (l *backupLocation) isOutlived(lineage backup.Lineage) bool {
 	})
 }
 
-// checkOnlyCluster fails if the location also has a cluster that the keys can't open, other than an ancestor of the
-// one that they can. The operator may have brought the wrong key.
+// checkOnlyCluster fails if the location has backups of a cluster that the keys can't decrypt, because the operator may
+// have passed the wrong key. It ignores ancestors of the cluster that they can decrypt.
 func (l *backupLocation) checkOnlyCluster(used string) error {
-	for _, b := range slices.Backward(l.skipped) {
+	for _, b := range slices.Backward(l.skippedBackups) {
 		other := b.Server.Cluster()
 		_, isReadable := l.lineages[other]
 		isAncestor := func(a serverdir.Ancestor) bool { return strings.HasPrefix(a.Cluster, other) }

@@ -17,8 +17,8 @@ import (
 // A restore must never silently return less than a backup location contains. This file explains why a point can't be
 // restored, and which one to use instead.
 
-// choose returns the routes to a target, or an error with a hint.
-func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.RestorePath, error) {
+// chooseRoutes returns the routes to a target, or an error with a hint.
+func (l *backupLocation) chooseRoutes(target backuplog.Target) ([]backuplog.RestorePath, error) {
 	routes, err := l.Choose(target)
 	if gap, is := errors.AsType[*backuplog.GapError](err); is {
 		if cause := l.checkNoLaterBackup(gap.Before); cause != nil {
@@ -27,26 +27,26 @@ func (l *backupLocation) choose(target backuplog.Target) ([]backuplog.RestorePat
 		return nil, cli.Fail(cli.ExitNo, err,
 			fmt.Sprintf("nothing was changed; to use everything before the gap, pass --at %d", gap.Before.To.Index))
 	} else if err != nil {
-		return nil, l.explainChoice(err, target)
+		return nil, l.explainTargetError(err, target)
 	} else if target.IsLatest() {
 		return routes, l.checkNoLaterBackup(routes[0])
 	}
 	return routes, nil
 }
 
-// checkNoLaterBackup fails if a full backup that could not be read may go further than a route.
+// checkNoLaterBackup fails if an unreadable full backup may be newer than the point that a route reaches.
 func (l *backupLocation) checkNoLaterBackup(r backuplog.RestorePath) error {
-	if b := l.laterSkipped(r.Chain.Server.Cluster(), r.Chain.IsAbandoned, r.To); b != nil {
-		return l.explainSkipped(*b, fmt.Sprintf("to use everything before this backup, pass --at %d", r.To.Index))
+	if b := l.findLaterSkippedBackup(r.Chain.Server.Cluster(), r.Chain.IsAbandoned, r.To); b != nil {
+		return l.explainSkippedBackup(*b, fmt.Sprintf("to use everything before this backup, pass --at %d", r.To.Index))
 	}
 	return nil
 }
 
-// laterSkipped returns a full backup of a cluster that could not be read and may go further than a point, or nil. If
-// even its log index is unknown, the time in its name decides.
-func (l *backupLocation) laterSkipped(cluster string, isAbandoned bool, used backuplog.RestorePoint) *skippedBackup {
+// findLaterSkippedBackup returns an unreadable full backup of a cluster that may be newer than a point, or nil. If the
+// backup's log index is unknown, it compares the time in the backup's name.
+func (l *backupLocation) findLaterSkippedBackup(cluster string, isAbandoned bool, used backuplog.RestorePoint) *skippedBackup {
 	date := l.coveredUntil(cluster, used)
-	for _, b := range slices.Backward(l.skipped) {
+	for _, b := range slices.Backward(l.skippedBackups) {
 		isSameHistory := b.Server.Cluster() == cluster && b.IsAbandoned == isAbandoned
 		if isSameHistory && (b.Index > used.Index || (b.Index == 0 && b.Date > date)) {
 			return &b
@@ -55,7 +55,7 @@ func (l *backupLocation) laterSkipped(cluster string, isAbandoned bool, used bac
 	return nil
 }
 
-// coveredUntil returns the latest date at which a cluster's live history is known not to have passed a point.
+// coveredUntil returns the latest date at which a restore point is known to have still been a cluster's newest state.
 func (l *backupLocation) coveredUntil(cluster string, used backuplog.RestorePoint) int64 {
 	date := used.Date
 	for _, c := range l.Chains {
@@ -63,7 +63,7 @@ func (l *backupLocation) coveredUntil(cluster string, used backuplog.RestorePoin
 			date = max(date, c.End.Date)
 		}
 	}
-	for _, b := range l.skipped {
+	for _, b := range l.skippedBackups {
 		isLive := b.Server.Cluster() == cluster && !b.IsAbandoned
 		if isLive && b.Index != 0 && b.Index <= used.Index {
 			date = max(date, b.Date)
@@ -72,34 +72,36 @@ func (l *backupLocation) coveredUntil(cluster string, used backuplog.RestorePoin
 	return date
 }
 
-// explainSkipped returns the error for a full backup that is needed. remedy applies unless its key is missing.
-func (l *backupLocation) explainSkipped(b skippedBackup, remedy string) error {
+// explainSkippedBackup returns the error for an unreadable full backup that the restore needs. Its hint is remedy,
+// unless the cause is a missing key.
+func (l *backupLocation) explainSkippedBackup(b skippedBackup, remedy string) error {
 	if backupcrypt.IsKeyError(b.err) {
-		return keyError(l.path(b.Name), b.err)
+		return missingKeyError(l.path(b.Name), b.err)
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", l.path(b.Name), b.err), "nothing was changed; "+remedy)
 }
 
-// describeSkipped names the full backups that could not be read, of which there must be at least one.
-func (l *backupLocation) describeSkipped() string {
-	b := l.skipped[len(l.skipped)-1]
-	return cli.OneLine(fmt.Sprintf("skipped the full backup %s%s: %v", b.Name, textformat.AndMore(len(l.skipped)-1), b.err))
+// describeSkippedBackups names the full backups that could not be read, of which there must be at least one.
+func (l *backupLocation) describeSkippedBackups() string {
+	b := l.skippedBackups[len(l.skippedBackups)-1]
+	return cli.OneLine(fmt.Sprintf("skipped the full backup %s%s: %v", b.Name,
+		textformat.AndMore(len(l.skippedBackups)-1), b.err))
 }
 
-func (l *backupLocation) warnOfSkipped(w io.Writer) {
-	if len(l.skipped) > 0 {
-		fmt.Fprintln(w, "warning:", l.describeSkipped())
+func (l *backupLocation) warnOfSkippedBackups(w io.Writer) {
+	if len(l.skippedBackups) > 0 {
+		fmt.Fprintln(w, "warning:", l.describeSkippedBackups())
 	}
 }
 
-func (l *backupLocation) explainChoice(err error, target backuplog.Target) error {
+func (l *backupLocation) explainTargetError(err error, target backuplog.Target) error {
 	if choice, is := errors.AsType[*backuplog.AmbiguousTargetError](err); is {
 		return cli.Fail(cli.ExitUsage, err, "nothing was changed; add one of these:"+l.listBranches(choice.Branches))
 	} else if errors.Is(err, backuplog.ErrNoBranch) {
 		return cli.Fail(cli.ExitUsage, fmt.Errorf("--branch %.40q: %w", target.Branch, err),
 			"nothing was changed; use one of these:"+l.listBranches(l.Branches()))
 	} else if !errors.Is(err, backuplog.ErrOutOfRange) {
-		return l.explainReplay(err)
+		return l.explainReplayError(err)
 	}
 	wanted := "latest"
 	if target.Index != 0 {
@@ -114,8 +116,8 @@ func (l *backupLocation) explainChoice(err error, target backuplog.Target) error
 			hint += "\n  " + describeRange(r.Base.RestorePoint, r.To)
 		}
 	}
-	if len(l.skipped) > 0 {
-		hint += "\nThere may be more, because the command " + l.describeSkipped()
+	if len(l.skippedBackups) > 0 {
+		hint += "\nThere may be more, because the command " + l.describeSkippedBackups()
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", wanted, err), hint)
 }
@@ -140,14 +142,14 @@ func describeBranch(b backuplog.Branch) string {
 		cli.Either(top.IsAbandoned, ", abandoned by a rollback", ""))
 }
 
-func (l *backupLocation) explainReplay(err error) error {
+func (l *backupLocation) explainReplayError(err error) error {
 	hint := "nothing was changed"
 	segment, inSegment := errors.AsType[*backuplog.SegmentError](err)
 	switch {
 	case errors.As(err, new(*cli.Error)):
 		return err
 	case backupcrypt.IsKeyError(err):
-		return keyError(l.path(""), err)
+		return missingKeyError(l.path(""), err)
 	case errors.Is(err, backuplog.ErrNewer):
 		hint += "; use the version of parleyd that the servers ran"
 	case inSegment && errors.Is(err, backuplog.ErrCorrupt):
@@ -158,8 +160,8 @@ func (l *backupLocation) explainReplay(err error) error {
 	return cli.Fail(cli.ExitNo, err, hint)
 }
 
-// lastIndexWithout returns the last log index that can be restored without a segment. A full backup that was taken
-// during the segment has some of its entries.
+// lastIndexWithout returns the last log index that can be restored if a segment is unusable. That can be inside the
+// segment, if a full backup was taken there.
 func (l *backupLocation) lastIndexWithout(segment *backuplog.SegmentError) uint64 {
 	last := segment.Before
 	for _, b := range l.Backups {

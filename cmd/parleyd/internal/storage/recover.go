@@ -42,17 +42,17 @@ const recoveryReportFile = "recovered.txt"
 type recovery struct {
 	restoreChoices
 	data, advertise, listen string
-	from                    string // backup to restore; empty to use the server's own store
+	backupPath              string // backup to restore; empty to use the server's own store
 	force, damaged, trial   bool
-	sources                 []string // additional attachment sources
+	attachmentSources       []string // additional attachment sources
 	report                  strings.Builder
 
-	keptEverything bool // the old files are known to hold nothing that the new cluster lacks
+	hasAllOldData bool // the new cluster is known to contain all of the old server's data
 	// leavesNewerBackups is true if the backup location may have more than the new cluster.
 	leavesNewerBackups bool
 	// newerSource is the backup location that was used because it is ahead of the server, or nil.
 	newerSource *backupLocation
-	review      *review
+	review      *restoreReview
 }
 
 // RecoverCommand returns parleyd recover.
@@ -95,9 +95,9 @@ data was erased after it, you must choose what happens to that data with --erasu
 		"run a test recovery on a copy in DIR; the new cluster will never shut down the old servers")
 	fl.BoolVar(&r.damaged, "damaged", false,
 		"keep the intact data and list the rest (automatic if corruption is detected)")
-	fl.StringVar(&r.from, "from", "",
+	fl.StringVar(&r.backupPath, "from", "",
 		"restore this `BACKUP` in place: a name from parleyd backup list, a file, a URL, or - for standard input")
-	sourcesFlag(cmd, &r.sources)
+	sourcesFlag(cmd, &r.attachmentSources)
 	r.addFlags(cmd)
 	cmd.AddCommand(newRecoverClean(std))
 	PointInTimeFlags(cmd)
@@ -109,7 +109,7 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	if r.data == "" {
 		return cli.Usage("recover requires --data DIR")
 	}
-	if accessOf(ctx).point != nil && r.from == "" {
+	if backupAccessFrom(ctx).point != nil && r.backupPath == "" {
 		return cli.Usage("--at requires --from with the directory or URL of the backups")
 	}
 	if err := serverdir.CheckAdvertised(r.advertise); r.advertise != "" && err != nil {
@@ -120,7 +120,7 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	}
 	ctx = r.withSpools(ctx, std.Err)
 	kept, err := serverdir.ReplaceHome(r.data, func(next, scratch string, hold func() error) error {
-		if r.from != "" {
+		if r.backupPath != "" {
 			return r.createFromBackup(ctx, std.Err, next, hold)
 		}
 		return r.createFromOwnData(ctx, next, scratch, hold)
@@ -130,19 +130,19 @@ func (r *recovery) run(ctx context.Context, std cli.Stdio) error {
 	}
 	report, err := bounded.ReadFile(filepath.Join(r.data, recoveryReportFile), bounded.Record)
 	fmt.Fprintf(std.Out, "%sThe old data is kept in %s.\n", cli.ForPod(string(report)), kept)
-	if r.keptEverything && serverdir.MarkExpirable(kept) == nil { // otherwise they stay, and status says so
+	if r.hasAllOldData && serverdir.MarkExpirable(kept) == nil { // otherwise the old files never expire
 		fmt.Fprintln(std.Err, "The new cluster contains all of the old data, so the old data expires with the backups of its time.")
 	}
 	dir := cli.DirOf(r.data)
 	fmt.Fprintf(std.Err, "Start the server with:  %s\nThen add servers with:  %s\n%s",
-		dir.StartCommand(), dir.Command("parleyd invite server"), r.advice())
+		dir.StartCommand(), dir.Command("parleyd invite server"), r.oldServersAdvice())
 	if err != nil || r.review == nil { // there is no review if this run has only finished an interrupted one
 		return err
 	}
 	return r.review.reportLockout(std.Err, r.data)
 }
 
-func (r *recovery) advice() string {
+func (r *recovery) oldServersAdvice() string {
 	if r.trial {
 		return ""
 	}
@@ -162,20 +162,20 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 	}
 	from := fileSources{credentialsDir: r.data}
 	defer from.close()
-	if err := from.addNamed(ctx, r.sources); err != nil {
+	if err := from.addSourcesFromFlag(ctx, r.attachmentSources); err != nil {
 		return err
 	}
 	file := filepath.Join(scratch, "backup")
 	var claim string
-	var log ownLog
+	var log localLogSummary
 	err = r.readOldData(ctx, scratch, func(w *offline.Whole) error {
 		answering, err := r.checkOtherServers(ctx, w.Home, offline.LogEnd(w.Found).Index)
 		if err := errors.Join(hold(), err); err != nil {
 			return err
 		}
 		r.describeLogEnd(w)
-		log = ownLogOf(w)
-		r.keptEverything = !r.damaged && !cli.Exists(r.data, filepath.Join("store", sqlite.Aside))
+		log = summarizeLocalLog(w)
+		r.hasAllOldData = !r.damaged && !cli.Exists(r.data, filepath.Join("store", sqlite.Aside))
 		claim = r.recoveryClaim(w, address, answering)
 		defer ShowSnapshotProgress(ctx, r.data, scratch)()
 		return exportBackup(w, old, file)
@@ -193,20 +193,21 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 			return err
 		}
 		for _, l := range newest.locations {
-			if err := l.addSources(&from, newest.Backup); err != nil && !r.acceptLoss {
+			if err := l.addAttachmentSources(&from, newest.Backup); err != nil && !r.acceptLoss {
 				return cli.Fail(cli.ExitNo, err, "nothing was changed. Make the backups readable and try again.\n"+ownDataRemedy)
 			} else if err != nil {
-				from.addFailed(l.name(), err)
+				from.addFailingSource(l.name(), err)
 			}
 		}
 		r.newerSource = newest.source
-		home, err := r.newHome(newest.Backup, old, address, claim)
+		home, err := r.newServerConfig(newest.Backup, old, address, claim)
 		if err != nil {
 			return err
 		}
 		source := cli.Either(newest.source != nil, "its backups", "the data of "+serverdir.NodeName(old.ID))
-		r.seal(&home, old, fmt.Sprintf("recovered the cluster from %s, up to log entry %d", source, newest.Head.Index))
-		r.keptEverything = r.keptEverything && newest.source == nil
+		r.sealClusterConfig(&home, old,
+			fmt.Sprintf("recovered the cluster from %s, up to log entry %d", source, newest.Head.Index))
+		r.hasAllOldData = r.hasAllOldData && newest.source == nil
 		if !r.trial {
 			r.review.report(&r.report, r.data)
 		}
@@ -216,7 +217,7 @@ func (r *recovery) createFromOwnData(ctx context.Context, next, scratch string, 
 
 // reviewOwnData looks for revocations and erasures that the recovered data doesn't have.
 func (r *recovery) reviewOwnData(ctx context.Context, newest newestData, scratch string) (err error) {
-	if r.review, err = newReview(&r.restoreChoices, newest.Backup, scratch); err != nil {
+	if r.review, err = newRestoreReview(&r.restoreChoices, newest.Backup, scratch); err != nil {
 		return err
 	}
 	r.review.isOwnData = newest.source == nil
@@ -225,15 +226,16 @@ func (r *recovery) reviewOwnData(ctx context.Context, newest newestData, scratch
 		if l != newest.source {
 			r.review.readOwnCluster(l, true)
 		}
-		r.review.readSuccessors(l, true)
+		r.review.readSuccessorClusters(l, true)
 	}
-	return cmp.Or(r.review.readSources(ctx, "-"), r.review.check())
+	return cmp.Or(r.review.readAllLaterData(ctx, "-"), r.review.check())
 }
 
-// seal completes the new cluster's configuration with the result of the review. did is for the audit log.
-func (r *recovery) seal(home, old *serverdir.Home, did string) {
+// sealClusterConfig completes the new cluster's configuration and binds it to the reviewed backup. did describes the
+// recovery for the audit log.
+func (r *recovery) sealClusterConfig(home, old *serverdir.Home, did string) {
 	home.Chosen = slices.Compact(slices.Sorted(slices.Values(slices.Concat(home.Chosen, old.ChosenSettings()))))
-	r.review.amend(&home.Birth, did)
+	r.review.amendBackup(&home.Birth, did)
 	r.review.backup.Seal(&home.Birth)
 }
 
@@ -246,14 +248,15 @@ func (r *recovery) buildDataDir(
 	if err := restoreWithoutFiles(ctx, b, next, *home); err != nil {
 		return err
 	}
-	if err := r.gatherFiles(ctx, b, from); err != nil {
+	if err := r.fetchMissingAttachments(ctx, b, from); err != nil {
 		return err
 	}
 	if err := r.keepUnreferencedFiles(ctx, b, next, home.Epoch); err != nil {
 		return err
 	}
 	if err := errors.Join(
-		r.protectBackups(old, address), r.forgetAddresses(old, address), r.protectDomain(b), r.keepSpool(b, next),
+		r.preventPruningOldBackups(old, address), r.forgetListenAddresses(old, address), r.disableDomainForTrial(b),
+		r.setAsideSpool(b, next),
 	); err != nil {
 		return err
 	}
@@ -276,7 +279,7 @@ func (r *recovery) checkServer(old *serverdir.Home, address string) error {
 	if r.trial && slices.ContainsFunc(old.Servers(), hasAddress) {
 		return cli.Usage("--trial requires an address that no server of the cluster uses: add --advertise HOST:PORT")
 	}
-	return r.checkOwnsFiles(old, address)
+	return r.checkAttachmentsNotShared(old, address)
 }
 
 func exportBackup(w *offline.Whole, old *serverdir.Home, file string) error {
@@ -289,9 +292,9 @@ func exportBackup(w *offline.Whole, old *serverdir.Home, file string) error {
 	})
 }
 
-// newHome returns the configuration of the new cluster's only server. claim is presented to the old cluster's servers
-// to make them stop.
-func (r *recovery) newHome(b *backup.Backup, old *serverdir.Home, address, claim string) (serverdir.Home, error) {
+// newServerConfig returns the configuration of the new cluster's only server. claim is presented to the old cluster's
+// servers to make them stop.
+func (r *recovery) newServerConfig(b *backup.Backup, old *serverdir.Home, address, claim string) (serverdir.Home, error) {
 	birth, err := b.BirthAt(old.Name, []serverdir.Member{{ID: old.ID, Address: address}}, time.Now())
 	if err != nil {
 		return serverdir.Home{}, err
@@ -319,17 +322,17 @@ func (r *recovery) finishReport(next string, b *backup.Backup, home *serverdir.H
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// protectBackups stops the new cluster from pruning backups that it can't replace. If the store was corrupt, its
-// backups may contain more than it does. If this directory is a copy, the backups belong to the original server, and so
-// does the backup folder unless the copy takes over the original's address.
-func (r *recovery) protectBackups(old *serverdir.Home, address string) error {
+// preventPruningOldBackups stops the new cluster from pruning backups that it can't replace. If the store was corrupt,
+// its backups may contain more than it does. If this directory is a copy, the backups belong to the original server,
+// and so does the backup folder unless the copy takes over the original's address.
+func (r *recovery) preventPruningOldBackups(old *serverdir.Home, address string) error {
 	isCopy := r.trial || !old.IsInPlaceRecovery(address)
-	isComplete := !r.damaged && r.from == "" && !r.leavesNewerBackups
+	isComplete := !r.damaged && r.backupPath == "" && !r.leavesNewerBackups
 	if !isCopy && isComplete {
 		return nil
 	}
 	changes := setup.Remembered{schedule.KeepEarlierBackupsKey: "yes"}
-	// A test recovery's status must not offer to delete the original's backups.
+	// Otherwise parleyd status on a test recovery would suggest deleting the original cluster's backups.
 	if r.trial {
 		_ = os.Remove(filepath.Join(r.data, schedule.FormerFoldersFile))
 	}
@@ -343,9 +346,9 @@ func (r *recovery) protectBackups(old *serverdir.Home, address string) error {
 	return setup.Remember(r.data, changes)
 }
 
-// forgetAddresses clears the remembered listen addresses of a copy at a different address, so that it doesn't take the
-// original's ports. It also clears a remembered --listen that would override the one passed to recover.
-func (r *recovery) forgetAddresses(old *serverdir.Home, address string) error {
+// forgetListenAddresses clears the remembered listen addresses of a copy at a different address, so that it doesn't
+// take the original's ports. It also clears a remembered --listen that would override the one passed to recover.
+func (r *recovery) forgetListenAddresses(old *serverdir.Home, address string) error {
 	known, _ := setup.Recall(r.data) // the next start reports a corrupt file
 	isCopy := (r.trial || !old.IsInPlaceRecovery(address)) && !replica.SameAddress(address, old.Address(old.ID))
 	changes := setup.Remembered{}
@@ -362,10 +365,10 @@ func (r *recovery) forgetAddresses(old *serverdir.Home, address string) error {
 	return setup.Remember(r.data, changes)
 }
 
-// protectDomain stops a test recovery from serving the cluster's domain. The copy has valid certificates, so users
-// couldn't tell it from the original if it took port 443 during a restart. Its certificate orders would also use up the
-// original's validations.
-func (r *recovery) protectDomain(b *backup.Backup) error {
+// disableDomainForTrial stops a test recovery from serving the cluster's domain. The copy has valid certificates, so
+// users couldn't tell it from the original if it took port 443 during a restart. Its certificate orders would also use
+// up the original's validations.
+func (r *recovery) disableDomainForTrial(b *backup.Backup) error {
 	if !r.trial || (!hasDomain(b) && web.RequestedDomain(r.data) == "") {
 		return nil
 	}

@@ -17,10 +17,11 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// recover --from restores a backup in place. It keeps the old store and needs no second directory, which a Kubernetes
-// pod wouldn't have.
+// parleyd recover --from restores a backup into a server's existing data directory. It keeps the old store, and needs
+// no second directory, which a Kubernetes pod wouldn't have.
 
-// createFromBackup builds the new data directory from a backup. The old store serves only to review that backup.
+// createFromBackup builds the new data directory from a backup. It reads the old store only to find changes that the
+// backup is missing.
 func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, next string, hold func() error) error {
 	old, err := serverdir.LoadHome(r.data)
 	if err != nil {
@@ -38,9 +39,9 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 			return err
 		}
 	}
-	file := r.from
+	file := r.backupPath
 	if schedule.IsBackupName(file) && !cli.Exists(".", file) {
-		found, err := findScheduled(ctx, warnings, r.data, file)
+		found, err := findScheduledBackup(ctx, warnings, r.data, file)
 		if err != nil {
 			return err
 		}
@@ -50,14 +51,14 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 		if err := r.checkBackup(ctx, old, b); err != nil {
 			return err
 		}
-		if r.review, err = newReview(&r.restoreChoices, b, scratch); err != nil {
+		if r.review, err = newRestoreReview(&r.restoreChoices, b, scratch); err != nil {
 			return err
 		}
 		r.review.readExport(ctx, r.data, oldData, unreadable)
 		if err := r.reviewBackup(ctx, file); err != nil {
 			return err
 		}
-		from, err := backupSources(ctx, file, b, r.sources)
+		from, err := backupSources(ctx, file, b, r.attachmentSources)
 		defer from.close()
 		if err != nil {
 			return err
@@ -72,7 +73,7 @@ func (r *recovery) createFromBackup(ctx context.Context, warnings io.Writer, nex
 			birth.Ancestors[len(birth.Ancestors)-1].Claim = "" // a test recovery never stops the old servers
 		}
 		home := serverdir.Home{Birth: birth, ID: old.ID, Listen: cmp.Or(r.listen, old.ListenFor(address))}
-		r.seal(&home, old, restoredBackup(b))
+		r.sealClusterConfig(&home, old, describeRestoreForAudit(b))
 		r.review.reportBackup(&r.report, file, r.data)
 		return r.buildDataDir(ctx, b, from, next, old, &home)
 	})
@@ -89,16 +90,17 @@ func (r *recovery) exportOldData(ctx context.Context, scratch, file string) erro
 // reviewBackup reads the later data in the backup's location and in those that the server knows, and checks the
 // operator's choices.
 func (r *recovery) reviewBackup(ctx context.Context, file string) error {
-	if err := r.review.readSources(ctx, file); err != nil || r.trial {
+	if err := r.review.readAllLaterData(ctx, file); err != nil || r.trial {
 		return cmp.Or(err, r.review.check())
 	}
 	locations, err := listKnownLocations(ctx, r.data)
 	if err != nil {
-		r.review.unread = append(r.review.unread, unreadData{fmt.Errorf("cannot look for later backups: %w", err), true})
+		r.review.unreadableData = append(r.review.unreadableData,
+			unreadableLaterData{fmt.Errorf("cannot look for later backups: %w", err), true})
 	}
 	for _, l := range locations {
-		if p := accessOf(ctx).point; p == nil || p.opened.name() != l.name() {
-			r.review.readLocation(l, !isExactPoint(ctx))
+		if p := backupAccessFrom(ctx).point; p == nil || p.location.name() != l.name() {
+			r.review.readLocation(l, !isExactPointRequested(ctx))
 		}
 	}
 	return cmp.Or(ctx.Err(), r.review.check())
@@ -106,12 +108,12 @@ func (r *recovery) reviewBackup(ctx context.Context, file string) error {
 
 // checkBackup fails if a backup must not replace the server's data.
 func (r *recovery) checkBackup(ctx context.Context, old *serverdir.Home, b *backup.Backup) error {
-	if !historyOf(r.data, old).has(b.Head.Cluster) {
+	if !clusterHistoryOf(r.data, old).hasPrefix(b.Head.Cluster) {
 		return cli.Fail(cli.ExitNo, errors.New("the backup belongs to another cluster; nothing was changed"),
 			"parleyd backup list shows this server's backups. Any other backup can only be restored into an empty directory: see parleyd backup restore --help")
 	}
 	if b.Contents == backup.CutShort && !r.damaged {
-		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", StreamName(r.from), errTruncatedBackup),
+		return cli.Fail(cli.ExitNo, fmt.Errorf("%s: %w", StreamName(r.backupPath), errTruncatedBackup),
 			truncatedRemedy)
 	}
 	_, err := r.checkOtherServers(ctx, old, raft.Index(b.Head.Index))

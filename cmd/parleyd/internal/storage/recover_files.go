@@ -17,9 +17,9 @@ import (
 // A recovered server's attachments stay in place. Each attachment only had to be on a majority of servers, though, so
 // the lost servers may have had some that this one doesn't.
 
-// checkOwnsFiles fails if a copied data directory shares the original's attachment folder. Each cluster would delete
-// the attachments that only the other refers to.
-func (r *recovery) checkOwnsFiles(old *serverdir.Home, address string) error {
+// checkAttachmentsNotShared fails if a copied data directory shares the original's attachment folder. Each cluster
+// would delete the attachments that only the other refers to.
+func (r *recovery) checkAttachmentsNotShared(old *serverdir.Home, address string) error {
 	link := filepath.Join(r.data, "files")
 	if to, err := os.Readlink(link); err == nil && (r.trial || !old.IsInPlaceRecovery(address)) {
 		return cli.Misconfigured(
@@ -31,8 +31,8 @@ func (r *recovery) checkOwnsFiles(old *serverdir.Home, address string) error {
 	return serverdir.CheckFilesOwner(r.data)
 }
 
-// gatherFiles verifies the server's attachments, fetches missing ones where possible and reports the rest.
-func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *fileSources) error {
+// fetchMissingAttachments verifies the server's attachments, fetches missing ones where possible and reports the rest.
+func (r *recovery) fetchMissingAttachments(ctx context.Context, b *backup.Backup, from *fileSources) error {
 	t, inBucket, err := verifyLocalFiles(ctx, r.data, &b.FileRows)
 	if err != nil {
 		return err
@@ -56,8 +56,8 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 		return err
 	}
 	fetched := fmt.Sprintf(", including %d copied from other sources", len(bad)-len(t.missing))
-	fmt.Fprintf(&r.report, "Kept %v%s.\n%s", t, cli.Either(len(bad) > len(t.missing), fetched, ""), t.list())
-	if t.unexpected() > 0 {
+	fmt.Fprintf(&r.report, "Kept %v%s.\n%s", t, cli.Either(len(bad) > len(t.missing), fetched, ""), t.describeMissing())
+	if t.countUnexpectedlyMissing() > 0 {
 		fmt.Fprintf(&r.report,
 			"The missing files will be marked as lost. Keep the old servers' directories, and import copies with:  %s\n",
 			cli.DirOf(r.data).Command("parleyd files import SOURCE"))
@@ -65,15 +65,15 @@ func (r *recovery) gatherFiles(ctx context.Context, b *backup.Backup, from *file
 	return nil
 }
 
-// checkMissingFiles fails if a backup is incomplete. The lost servers' attachments may be gone for good, so the server's
-// own data needn't be complete.
+// checkMissingFiles fails if attachments are missing when recovering from a backup. They may be missing when recovering
+// from the server's own data, because their only copies may have been on the lost servers.
 func (r *recovery) checkMissingFiles(t fileTally, b *backup.Backup) error {
 	if r.newerSource != nil { // --accept-loss alone would also give up the newer messages
-		return t.requireAllOr(b, "--from "+shell.Path(r.newerSource.name())+" --at latest --accept-loss")
-	} else if r.from == "" || r.acceptLoss || r.damaged {
+		return t.requireNoneMissingOr(b, "--from "+shell.Path(r.newerSource.name())+" --at latest --accept-loss")
+	} else if r.backupPath == "" || r.acceptLoss || r.damaged {
 		return nil
 	}
-	return t.requireAll(b)
+	return t.requireNoneMissing(b)
 }
 
 func missingFiles(missing []backupfiles.MissingFile) (files []chat.File) {

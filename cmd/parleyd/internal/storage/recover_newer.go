@@ -20,24 +20,24 @@ import (
 	"parley/realnet/offline"
 )
 
-// The server that survives may have been down for a while, as a standby can be. The backup location then has more than
-// it does, so recover uses the backup.
+// The surviving server may have been down for a while, for example if it is a standby. If the backup location then has
+// newer data than the server, recover uses the backup.
 
-// ownLog is what recover remembers of the server's log.
-type ownLog struct {
-	marks     []raft.Mark // the compacted prefix, and then each entry
-	committed raft.Index
+// localLogSummary summarises the log of the server being recovered, for comparison with backups.
+type localLogSummary struct {
+	marks       []raft.Mark // the end of the compacted prefix, followed by each entry
+	commitIndex raft.Index
 }
 
-func ownLogOf(w *offline.Whole) ownLog {
-	log := ownLog{marks: []raft.Mark{w.Found.Raft.Compact}, committed: w.Committed}
+func summarizeLocalLog(w *offline.Whole) localLogSummary {
+	log := localLogSummary{marks: []raft.Mark{w.Found.Raft.Compact}, commitIndex: w.Committed}
 	for _, e := range w.Found.Raft.Entries {
 		log.marks = append(log.marks, raft.Mark{Index: e.Index, Chain: e.Chain})
 	}
 	return log
 }
 
-func (o ownLog) chainAt(index raft.Index) (chain raft.Chain, isKnown bool) {
+func (o localLogSummary) chainAt(index raft.Index) (chain raft.Chain, isKnown bool) {
 	i := slices.IndexFunc(o.marks, func(m raft.Mark) bool { return m.Index == index })
 	if i < 0 {
 		return chain, false
@@ -46,27 +46,27 @@ func (o ownLog) chainAt(index raft.Index) (chain raft.Chain, isKnown bool) {
 }
 
 // isOverruledBy reports whether a backup has committed other entries in place of this log's uncommitted ones.
-func (o ownLog) isOverruledBy(end backuplog.Link) bool {
+func (o localLogSummary) isOverruledBy(end backuplog.Link) bool {
 	index := raft.Index(end.Index)
 	chain, isKnown := o.chainAt(index)
-	return isKnown && index > o.committed && logtap.LinkOf(index, chain) != end
+	return isKnown && index > o.commitIndex && logtap.LinkOf(index, chain) != end
 }
 
-// newestData is what a recovery starts from.
+// newestData is the data from which a recovery starts: the server's own, or a newer backup.
 type newestData struct {
 	*backup.Backup
 	point     backuplog.RestorePoint
-	locations []*backupLocation // those that the server knows and can read
-	source    *backupLocation   // the one that the data comes from; nil for the server's own data
+	locations []*backupLocation // the backup locations that the server knows and can read
+	source    *backupLocation   // the location of the data; nil for the server's own data
 }
 
 const ownDataRemedy = "To recover only this server's data, add --accept-loss; the newer backups are kept."
 
-// withNewestData calls do with the server's own data or, if a backup location is ahead, with that.
+// withNewestData calls do with the server's own data, or with a backup if a backup location has newer data.
 func (r *recovery) withNewestData(
-	ctx context.Context, own *backup.Backup, log ownLog, scratch string, do func(newestData) error,
+	ctx context.Context, own *backup.Backup, log localLogSummary, scratch string, do func(newestData) error,
 ) error {
-	point := r.ownPoint(own)
+	point := r.endOfOwnData(own)
 	if r.trial {
 		return do(newestData{Backup: own, point: point})
 	}
@@ -78,7 +78,7 @@ func (r *recovery) withNewestData(
 		r.leavesNewerBackups = true
 		fmt.Fprintln(&r.report, "warning: the backups may be newer than this server:", cli.OneLine(err.Error()))
 	}
-	l, newer := r.furthestAhead(locations, own.Head.Cluster[:8], point, log)
+	l, newer := r.findLocationFurthestAhead(locations, own.Head.Cluster[:8], point, log)
 	r.leavesNewerBackups = r.leavesNewerBackups || (newer != "" && r.acceptLoss)
 	if newer == "" || r.acceptLoss {
 		return do(newestData{Backup: own, point: point, locations: locations})
@@ -86,7 +86,7 @@ func (r *recovery) withNewestData(
 	routes, err := r.routesToNewest(l, own, log)
 	isOpen := false
 	if err == nil {
-		err = l.withRoutes(routes, scratch, io.Discard, func(b *backup.Backup) error {
+		err = l.withReplayedRoutes(routes, scratch, io.Discard, func(b *backup.Backup) error {
 			isOpen = true
 			fmt.Fprintf(&r.report, "The backups in %s are newer than this server, so they were used, up to %v.\n",
 				l.name(), routes[0].To)
@@ -105,29 +105,29 @@ func (r *recovery) withNewestData(
 		"nothing was changed. "+remedy+"\n"+ownDataRemedy)
 }
 
-// ownPoint returns the end of the server's own data. The server may have been down for long, so the data is only known
-// to be as recent as its latest backup, and not even that if it was salvaged.
-func (r *recovery) ownPoint(own *backup.Backup) backuplog.RestorePoint {
+// endOfOwnData returns the restore point at the end of the server's own data. The server may have been down for a long
+// time, so the point gets the date of the server's latest backup, or no date if the data was salvaged.
+func (r *recovery) endOfOwnData(own *backup.Backup) backuplog.RestorePoint {
 	if r.damaged {
-		return pointOf(own.Head.Index, time.Time{})
+		return unhashedPoint(own.Head.Index, time.Time{})
 	}
 	plan, _ := schedule.LoadPlan(DataDir(r.data), nil) // listKnownLocations reports the error
-	return pointOf(own.Head.Index, plan.LastTaken())
+	return unhashedPoint(own.Head.Index, plan.LastTaken())
 }
 
-// furthestAhead returns the location that has the most beyond the server's own data, and describes that. newer is "" if
-// none has anything.
-func (r *recovery) furthestAhead(
-	locations []*backupLocation, cluster string, own backuplog.RestorePoint, log ownLog,
+// findLocationFurthestAhead returns the backup location that is furthest ahead of the server's own data. newer
+// describes its additional data, and is "" if no location is ahead.
+func (r *recovery) findLocationFurthestAhead(
+	locations []*backupLocation, cluster string, own backuplog.RestorePoint, log localLogSummary,
 ) (furthest *backupLocation, newer string) {
 	overrules := func(c *backuplog.Chain) bool {
 		return c.Server.Cluster() == cluster && !c.IsAbandoned && log.isOverruledBy(c.End.Link)
 	}
 	var end uint64
 	for _, l := range locations {
-		index, what := l.newestOf(cluster)
+		index, what := l.newestDataOf(cluster)
 		if r.damaged || !slices.ContainsFunc(l.Chains, overrules) {
-			what = l.describeLater(cluster, own)
+			what = l.describeLaterData(cluster, own)
 		}
 		if what != "" && (furthest == nil || index > end) {
 			furthest = l
@@ -140,24 +140,24 @@ func (r *recovery) furthestAhead(
 
 // routesToNewest returns the routes to the end of the cluster's live history, which must include all that the server
 // knows to be committed.
-func (r *recovery) routesToNewest(l *backupLocation, own *backup.Backup, log ownLog) ([]backuplog.RestorePath, error) {
+func (r *recovery) routesToNewest(l *backupLocation, own *backup.Backup, log localLogSummary) ([]backuplog.RestorePath, error) {
 	branches := l.Branches()
 	i := slices.IndexFunc(branches, func(b backuplog.Branch) bool {
 		return b.Top().Server.Cluster() == own.Head.Cluster[:8] && !b.Top().IsAbandoned
 	})
 	var unreadable error
-	if n := len(l.skipped); n > 0 {
-		unreadable = l.skipped[n-1].err
+	if n := len(l.skippedBackups); n > 0 {
+		unreadable = l.skippedBackups[n-1].err
 	}
 	if i < 0 {
 		return nil, cmp.Or(unreadable, backuplog.ErrOutOfRange)
 	}
-	routes, err := l.choose(backuplog.Target{Branch: branches[i].Top().ID})
+	routes, err := l.chooseRoutes(backuplog.Target{Branch: branches[i].Top().ID})
 	if err != nil {
 		return nil, cmp.Or(unreadable, err)
 	}
-	if chain, hasEntry := log.chainAt(log.committed); hasEntry && !r.damaged {
-		if contains, isKnown := l.contains(branches[i], log.committed, chain); isKnown && !contains {
+	if chain, hasEntry := log.chainAt(log.commitIndex); hasEntry && !r.damaged {
+		if contains, isKnown := l.branchContains(branches[i], log.commitIndex, chain); isKnown && !contains {
 			return nil, errors.New("a rollback has separated them from this server's log")
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"parley/internal/terminal/shell"
 )
 
-// This file describes the changes that a restore finds in later data.
+// This file describes, for the operator, the revocations and erasures that happened after a backup was taken.
 
-// describeChange says what the restored cluster refuses or has erased, and how to undo a restriction.
+// describeChange describes the access that a change revokes or the data that it erases, and how to lift a restriction.
 func describeChange(c chat.PostBackupChange, server cli.ServerDir) string {
 	if c.Kind.IsErasure() {
 		return describeErasure(c)

@@ -14,39 +14,41 @@ import (
 	"parley/realnet/backup"
 )
 
-// Deleting a room destroys the evidence of what was revoked or erased in it. A restore that brings the room back
-// therefore also reads the last point before the deletion. parleyd room restore does only that part of a review.
+// Deleting a room also deletes the record of what was revoked or erased in it. A restore that brings a deleted room
+// back therefore also reads the last restore point before the deletion. parleyd room restore uses only this part of the
+// review.
 
-func (r *review) addLocation(l *backupLocation) {
+func (r *restoreReview) addLocation(l *backupLocation) {
 	if !slices.ContainsFunc(r.locations, func(known *backupLocation) bool { return known.name() == l.name() }) {
 		r.locations = append(r.locations, l)
 	}
 }
 
-func (r *review) noteLineage(later backup.Lineage) {
+func (r *restoreReview) recordLineage(later backup.Lineage) {
 	for _, a := range later {
-		r.laterEnds[a.Cluster[:8]] = max(r.laterEnds[a.Cluster[:8]], a.Index)
+		r.lastIndexByCluster[a.Cluster[:8]] = max(r.lastIndexByCluster[a.Cluster[:8]], a.Index)
 	}
 }
 
-// undoneRooms returns the deletions of the rooms that come back.
-func (r *review) undoneRooms() []chat.PostBackupChange {
-	return r.changes(func(c chat.PostBackupChange) bool {
-		return c.Kind == chat.PostBackupRoomDeletion && (r.onlyRoom != 0 || r.isUndone(c))
+// undoneRoomDeletions returns the room deletions that the restore will undo.
+func (r *restoreReview) undoneRoomDeletions() []chat.PostBackupChange {
+	return r.changesMatching(func(c chat.PostBackupChange) bool {
+		return c.Kind == chat.PostBackupRoomDeletion && (r.onlyRoom != 0 || r.isErasureUndone(c))
 	})
 }
 
-func (r *review) readUndoneRooms() {
-	for _, deletion := range r.undoneRooms() {
+func (r *restoreReview) readUndoneRooms() {
+	for _, deletion := range r.undoneRoomDeletions() {
 		for _, l := range r.locations {
 			r.readBeforeDeletion(l, deletion)
 		}
 	}
 }
 
-// readBeforeDeletion compares a room with the last point in a location that still has it.
-func (r *review) readBeforeDeletion(l *backupLocation, deletion chat.PostBackupChange) {
-	lastIn := func(cluster string) uint64 { return min(deletion.Index-1, r.laterEnds[cluster]) }
+// readBeforeDeletion compares a room in the backup with its state just before it was deleted, if a location has that
+// state.
+func (r *restoreReview) readBeforeDeletion(l *backupLocation, deletion chat.PostBackupChange) {
+	lastIn := func(cluster string) uint64 { return min(deletion.Index-1, r.lastIndexByCluster[cluster]) }
 	var best []backuplog.RestorePath
 	reached := r.point.Index
 	for _, branch := range l.Branches() {
@@ -65,15 +67,15 @@ func (r *review) readBeforeDeletion(l *backupLocation, deletion chat.PostBackupC
 			}
 		}
 	}
-	for _, b := range l.skipped {
+	for _, b := range l.skippedBackups {
 		if reached < b.Index && b.Index <= lastIn(b.Server.Cluster()) {
-			r.noteUnread(l.path(b.Name), b.err)
+			r.recordUnreadable(l.path(b.Name), b.err)
 		}
 	}
 	if best == nil {
 		return
 	}
-	err := l.withRoutes(best, r.scratch, nil, func(later *backup.Backup) error {
+	err := l.withReplayedRoutes(best, r.scratch, nil, func(later *backup.Backup) error {
 		shared, isLater := r.backup.LastCommonIndex(later)
 		history, err := later.History()
 		if err == nil && isLater {
@@ -82,7 +84,7 @@ func (r *review) readBeforeDeletion(l *backupLocation, deletion chat.PostBackupC
 		return err
 	})
 	if err != nil {
-		r.noteUnread(l.name(), err)
+		r.recordUnreadable(l.name(), err)
 	}
 }
 
@@ -96,21 +98,21 @@ type RoomReview struct {
 	Lineage backup.Lineage
 }
 
-// AddFlags adds the flags with which the operator answers the review.
+// AddFlags adds the flags that choose how later revocations and erasures are handled.
 func (v *RoomReview) AddFlags(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	fl.BoolVar(&v.choices.acceptLoss, "accept-loss", false, "continue even if later backups can't be read")
-	fl.StringVar(&v.choices.erasures, "erasures", keepErasures,
+	fl.StringVar(&v.choices.erasurePolicy, "erasures", keepErasures,
 		"what happens to text that was erased after the backup: pass `keep` to leave it out, or undo to bring it back")
-	fl.StringArrayVar(&v.choices.later, "later", nil,
+	fl.StringArrayVar(&v.choices.laterSources, "later", nil,
 		"also look for later revocations and erasures in `SOURCE`: a backup or a backup location (repeatable)")
 }
 
 // RoomFindings is the result of a RoomReview.
 type RoomFindings struct {
-	// Commands turn the backup into what may be restored. They are for offline.AmendStore.
+	// Commands reapply the later revocations and erasures to the backup. Pass them to offline.AmendStore.
 	Commands []chat.Command
-	// Access and Text are lines for the operator, about the members and about the messages.
+	// Access and Text are notes for the operator, about the room's members and about its messages.
 	Access, Text []string
 }
 
@@ -119,12 +121,12 @@ func (v *RoomReview) Run(ctx context.Context, b *backup.Backup, file, scratch st
 	if err := v.choices.validate(); err != nil {
 		return RoomFindings{}, err
 	}
-	r, err := newReview(&v.choices, b, scratch)
+	r, err := newRestoreReview(&v.choices, b, scratch)
 	if err != nil {
 		return RoomFindings{}, err
 	}
 	r.onlyRoom = room
-	r.noteLineage(v.Lineage)
+	r.recordLineage(v.Lineage)
 	shared, _ := b.Lineage().LastCommonIndex(v.Lineage)
 	if _, err := r.diff.Add(v.Live, shared, room); err != nil {
 		return RoomFindings{}, err
@@ -133,41 +135,42 @@ func (v *RoomReview) Run(ctx context.Context, b *backup.Backup, file, scratch st
 		return RoomFindings{}, err
 	}
 	r.readUndoneRooms()
-	for _, u := range r.unread {
-		if u.isFixable && !r.acceptLoss {
+	for _, u := range r.unreadableData {
+		if u.mayRetryHelp && !r.acceptLoss {
 			return RoomFindings{}, cli.Fail(cli.ExitNo, u.err,
-				"nothing was changed.\n"+unreadRemedy(u.err)+"\nTo continue anyway, add --accept-loss.")
+				"nothing was changed.\n"+unreadableDataRemedy(u.err)+"\nTo continue anyway, add --accept-loss.")
 		}
 	}
 	return r.roomFindings(), ctx.Err()
 }
 
 // findRoomSources lists the backup's location and those of the server in data, and reads the sources of --later.
-func (r *review) findRoomSources(ctx context.Context, file, data string) error {
+func (r *restoreReview) findRoomSources(ctx context.Context, file, data string) error {
 	located, file := locateBackup(ctx, file)
 	locations, err := listKnownLocations(ctx, data)
-	if p := accessOf(ctx).point; p != nil {
-		r.addLocation(p.opened)
-	} else if dir := locationOf(file); dir != "" {
-		if l, unlisted := listLocation(located, dir, false); unlisted == nil { // a backup file can be anywhere
+	if p := backupAccessFrom(ctx).point; p != nil {
+		r.addLocation(p.location)
+	} else if dir := backupLocationOf(file); dir != "" {
+		if l, unlisted := listLocation(located, dir, false); unlisted == nil { // a single file need not be in a location
 			r.addLocation(l)
 		}
 	}
 	if err != nil {
-		r.unread = append(r.unread, unreadData{fmt.Errorf("cannot look for later backups: %w", err), true})
+		r.unreadableData = append(r.unreadableData,
+			unreadableLaterData{fmt.Errorf("cannot look for later backups: %w", err), true})
 	}
 	for _, l := range locations {
 		r.addLocation(l)
 	}
-	for _, source := range r.later {
-		if err := r.readNamed(ctx, source); err != nil {
+	for _, source := range r.laterSources {
+		if err := r.readLaterSource(ctx, source); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *review) roomFindings() (found RoomFindings) {
+func (r *restoreReview) roomFindings() (found RoomFindings) {
 	plan := chat.NewRestorePlan(r.history.State, r.history.Index, r.history.Time, 0)
 	for _, c := range r.diff.Changes() {
 		switch {
@@ -175,7 +178,7 @@ func (r *review) roomFindings() (found RoomFindings) {
 			if unseen := r.diff.DescribeUnknownChanges(c); unseen != "" {
 				found.Text = append(found.Text, cli.OneLine(unseen)+".")
 			}
-		case !r.isKept(c):
+		case !r.isChangeKept(c):
 			found.Text = append(found.Text, "Brought back, although it was erased after the backup: "+describeErasure(c)+".")
 		case !plan.Reapply(c):
 			found.Text = append(found.Text, "warning: this could not be repeated: "+describeChange(c, cli.DirOf("DIR")))
@@ -185,7 +188,7 @@ func (r *review) roomFindings() (found RoomFindings) {
 			found.Access = append(found.Access, cli.OneLine(c.Text))
 		}
 	}
-	for _, u := range r.unread {
+	for _, u := range r.unreadableData {
 		found.Text = append(found.Text, "warning: "+cli.OneLine(u.err.Error()))
 	}
 	found.Commands = plan.Commands

@@ -74,8 +74,8 @@ func ownScratchPrefix() string {
 	return fmt.Sprintf("%s%08x-", scratchPrefix, crc32.ChecksumIEEE([]byte(name)))
 }
 
-// createScratch creates and locks a scratch directory. On a file system without locks, nothing can take the lock, so
-// nothing else removes the directory either.
+// createScratch creates and locks a scratch directory. On a file system that doesn't support locks, the directory is
+// still safe, because other commands remove only directories that they can lock.
 func createScratch(place string) (dir string, unlock func(), err error) {
 	for {
 		if dir, err = os.MkdirTemp(place, ownScratchPrefix()); err != nil {
@@ -85,7 +85,7 @@ func createScratch(place string) (dir string, unlock func(), err error) {
 		if (isLocked || err != nil) && cli.Exists(dir, ".") {
 			return dir, unlock, nil
 		}
-		unlock() // another command has taken the new directory for an abandoned one
+		unlock() // another command mistook the new directory for an abandoned one
 	}
 }
 

@@ -100,7 +100,7 @@ func (s StreamBuffer) create(ctx context.Context) (w *bufferWriter, err error) {
 	var choices []*bufferWriter
 	for _, dir := range s.Dirs {
 		choices = append(choices,
-			&bufferWriter{dir: dir, onServerDisk: serves && localdisk.OnServersDisk(dir, s.Data), free: realnet.FreeSpace})
+			&bufferWriter{dir: dir, onServerDisk: serves && localdisk.OnServersDisk(dir, s.Data), freeSpace: realnet.FreeSpace})
 	}
 	slices.SortStableFunc(choices, func(a, b *bufferWriter) int { return cmp.Compare(b.capacity(), a.capacity()) })
 	for _, w := range choices {
@@ -116,7 +116,7 @@ func (s StreamBuffer) create(ctx context.Context) (w *bufferWriter, err error) {
 type bufferWriter struct {
 	dir          string
 	onServerDisk bool // dir is on a running server's disk
-	free         func(dir string) (bytes int64, known bool)
+	freeSpace    func(dir string) (bytes int64, known bool)
 	file         *os.File
 }
 
@@ -126,7 +126,7 @@ const bufferReserve = 2 * localdisk.MinServerFreeBytes
 // capacity returns the size of the largest stream that fits. On the server's disk a stream counts twice, because the
 // server will also store its contents.
 func (w *bufferWriter) capacity() int64 {
-	free, _ := w.free(w.dir)
+	free, _ := w.freeSpace(w.dir)
 	if w.onServerDisk {
 		return (free - bufferReserve) / 2
 	}
@@ -138,7 +138,7 @@ func (w *bufferWriter) ReadAt(p []byte, offset int64) (int, error) { return w.fi
 func (w *bufferWriter) Close() error { return w.file.Close() }
 
 func (w *bufferWriter) Write(p []byte) (int, error) {
-	if free, known := w.free(w.dir); w.onServerDisk && known && free-int64(len(p)) < bufferReserve {
+	if free, known := w.freeSpace(w.dir); w.onServerDisk && known && free-int64(len(p)) < bufferReserve {
 		full := fmt.Errorf("not enough disk space for temporary data in %s: the server needs the last %s of that disk",
 			w.dir, cli.Size(bufferReserve).Rounded())
 		return 0, cli.Fail(cli.ExitDisk, full, "free up disk space, or choose another directory with --scratch DIR")

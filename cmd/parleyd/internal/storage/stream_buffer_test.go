@@ -14,7 +14,7 @@ func TestSpoolLeavesRoomForTheServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	w := bufferWriter{onServerDisk: true, file: file, free: func(string) (int64, bool) { return bufferReserve + 10, true }}
+	w := bufferWriter{onServerDisk: true, file: file, freeSpace: func(string) (int64, bool) { return bufferReserve + 10, true }}
 	if _, err := w.Write(make([]byte, 10)); err != nil || w.capacity() != 5 {
 		t.Errorf("with room for %d bytes: %v", w.capacity(), err)
 	}

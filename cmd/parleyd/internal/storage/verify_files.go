@@ -68,15 +68,15 @@ func (v *verification) checkFiles(ctx context.Context, io cli.Stdio, home *serve
 		return err
 	}
 	describeFiles(io.Out, t)
-	fmt.Fprint(io.Out, t.list())
+	fmt.Fprint(io.Out, t.describeMissing())
 	if inBucket > 0 {
 		fmt.Fprintf(io.Out, "not checked: %s in the bucket\n", cli.CountOfFiles(inBucket))
 	}
-	if t.unexpected() == 0 {
+	if t.countUnexpectedlyMissing() == 0 {
 		return nil
 	}
 	return cli.Fail(cli.ExitNo, fmt.Errorf("the database is intact, but is missing a valid copy of %s",
-		cli.CountOfFiles(t.unexpected())),
+		cli.CountOfFiles(t.countUnexpectedlyMissing())),
 		cli.Either(home.Alone(), filesImportHint,
 			"start the server and run parleyd verify again, so that it fetches them from the other servers"))
 }

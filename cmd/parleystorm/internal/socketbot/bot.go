@@ -58,18 +58,18 @@ type Bot struct {
 	replySlots chan struct{} // semaphore for replies in flight
 	dialled    time.Time     // when the current socket began to open; only stayConnected's goroutine uses it
 
-	mu         sync.Mutex // never held while blocking, which would stop the virtual clock
-	ledger     Ledger
-	socket     *websocket.Conn      // nil while disconnected
-	skipAck    func(Envelope) bool  // selects new envelopes to leave unacknowledged; may be nil
-	neverAck   map[string]bool      // has the event_id of every envelope seen; true if it is skipped
-	nextServer int                  // round-robin counter
-	failedAt   map[string]time.Time // time of each server's last failure
+	mu                 sync.Mutex // never held while blocking, which would stop the virtual clock
+	ledger             Ledger
+	socket             *websocket.Conn      // nil while disconnected
+	skipAck            func(Envelope) bool  // selects new envelopes to leave unacknowledged; may be nil
+	isSkippedByEventID map[string]bool      // has the event_id of every envelope seen; true if it is skipped
+	nextServer         int                  // round-robin counter
+	failedAt           map[string]time.Time // time of each server's last failure
 }
 
 // Start returns a bot that keeps a socket open until Close is called or ctx is done.
 func Start(ctx context.Context, cfg Config) *Bot {
-	b := &Bot{cfg: cfg, replySlots: make(chan struct{}, maxConcurrentReplies), neverAck: map[string]bool{},
+	b := &Bot{cfg: cfg, replySlots: make(chan struct{}, maxConcurrentReplies), isSkippedByEventID: map[string]bool{},
 		failedAt: map[string]time.Time{}}
 	b.ctx, b.stop = context.WithCancel(ctx)
 	b.running.Go(b.stayConnected)
@@ -166,7 +166,7 @@ func (b *Bot) dial() (socket *websocket.Conn, silence *time.Timer, _ error) {
 		silence = time.AfterFunc(pingTimeout, func() { _ = socket.CloseNow() }) // makes listen return
 		return socket, silence, nil
 	}
-	b.avoid(server)
+	b.markServerFailed(server)
 	if response != nil && !b.isTemporary(response.StatusCode) {
 		return nil, nil, fmt.Errorf("%s refuses a new URL for a socket: %w", server, err)
 	}
@@ -262,9 +262,9 @@ func (b *Bot) handleEnvelope(socket *websocket.Conn, f frame) error {
 
 func (b *Bot) noteArrival(e Envelope, attempt int) (repeated bool, err error) {
 	err = b.Note(func(l *Ledger) error {
-		_, repeated = b.neverAck[e.ID]
+		_, repeated = b.isSkippedByEventID[e.ID]
 		if !repeated {
-			b.neverAck[e.ID] = b.skipAck != nil && b.skipAck(e)
+			b.isSkippedByEventID[e.ID] = b.skipAck != nil && b.skipAck(e)
 		}
 		return l.Arrived(time.Now(), e, attempt)
 	})
@@ -273,7 +273,7 @@ func (b *Bot) noteArrival(e Envelope, attempt int) (repeated bool, err error) {
 
 func (b *Bot) acknowledge(socket *websocket.Conn, e Envelope, envelopeID string) {
 	b.mu.Lock()
-	sends := b.socket == socket && !b.neverAck[e.ID]
+	sends := b.socket == socket && !b.isSkippedByEventID[e.ID]
 	if sends {
 		b.ledger.Acknowledged(time.Now(), e)
 	}

@@ -54,17 +54,17 @@ func (r reply) text(path string) string {
 	return ""
 }
 
-// call is like try, but returns an error if the call is rejected.
+// call is like retryUntilAnswered, but returns an error if the call is rejected.
 func (b *Bot) call(method string, args arguments) (reply, error) {
-	r, err := b.try(method, args)
+	r, err := b.retryUntilAnswered(method, args)
 	if err == nil && r.at("ok") != true {
 		err = fmt.Errorf("%s with %v is refused: %v", method, args, r)
 	}
 	return r, err
 }
 
-// try retries a call until a server gives a definite response, which may be a rejection.
-func (b *Bot) try(method string, args arguments) (r reply, _ error) {
+// retryUntilAnswered retries a call until a server gives a definite response, which may be a rejection.
+func (b *Bot) retryUntilAnswered(method string, args arguments) (r reply, _ error) {
 	if args[idempotencyKeyArg] != "" {
 		b.mu.Lock()
 		b.ledger.Changing()
@@ -105,7 +105,7 @@ func (b *Bot) request(verb, path, contentType string, body []byte) (status int, 
 			return status, text, nil
 		}
 		b.cfg.Count("retry")
-		b.avoid(server)
+		b.markServerFailed(server)
 	}
 	return 0, nil, b.ctx.Err()
 }
@@ -167,7 +167,7 @@ func (b *Bot) chooseServer() (server string) {
 	return server
 }
 
-func (b *Bot) avoid(server string) {
+func (b *Bot) markServerFailed(server string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.failedAt[server] = time.Now()

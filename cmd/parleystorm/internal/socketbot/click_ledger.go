@@ -11,7 +11,7 @@ const (
 	// ToldWithin is how long a healthy cluster may take to tell the user that a click has failed.
 	ToldWithin = ClickLife + 15*time.Second
 
-	// minAcknowledged is a number of acknowledgements that faults can't all have lost.
+	// minAcknowledged is enough acknowledgements that the injected faults can't have lost all of them.
 	minAcknowledged = 20
 )
 
@@ -33,7 +33,7 @@ func (l *ClickLedger) Clicked(now time.Time) (number int) {
 	return len(l.clicks)
 }
 
-// Accepted records a response that counts the click as new. Only one half of a double click may get it.
+// Accepted records that the server accepted a click as new. Only one click of a double click may be accepted.
 func (l *ClickLedger) Accepted(number int) error {
 	c := &l.clicks[number-1]
 	if c.isAccepted {

@@ -81,27 +81,27 @@ type Ledger struct {
 
 type message struct {
 	kind              Kind
-	stored            time.Time // zero until the send is acknowledged
+	storedAt          time.Time // zero until the send is acknowledged
 	deliveries        []*delivery
 	changesAtArrival  int             // Ledger.changes when it first arrived
-	answers           map[string]bool // the ts of each acknowledged reply
+	replyTimestamps   map[string]bool // the ts of each acknowledged reply
 	keyMayHaveExpired bool            // the cluster may have forgotten a reply's key before a retry
 }
 
 // delivery is the delivery state of one envelope.
 type delivery struct {
 	Envelope
-	first, last  time.Time
-	socket       int       // number of the socket that last delivered it
-	acknowledged time.Time // zero if not acknowledged since the last delivery
-	everAcked    bool
-	attempt      int  // the last retry_attempt
-	crowded      bool // so many were outstanding that it may be abandoned early
+	firstArrival, lastArrival time.Time
+	socket                    int       // number of the socket that last delivered it
+	ackedAt                   time.Time // zero if not acknowledged since the last delivery
+	everAcked                 bool
+	attempt                   int  // the last retry_attempt
+	mayBeAbandonedEarly       bool // so many were outstanding that it may be abandoned early
 }
 
 // mustBeRedelivered reports whether the envelope was never acknowledged and the servers had no reason to abandon it.
 func (d *delivery) mustBeRedelivered() bool {
-	return !d.everAcked && d.attempt < lastAttempt && !d.crowded
+	return !d.everAcked && d.attempt < lastAttempt && !d.mayBeAbandonedEarly
 }
 
 type socket struct {
@@ -115,7 +115,7 @@ func formatTime(t time.Time) string { return t.Format("15:04:05.000") }
 
 // Give records that a message is about to be sent, and returns its number.
 func (l *Ledger) Give(kind Kind) int {
-	l.messages = append(l.messages, &message{kind: kind, answers: map[string]bool{}})
+	l.messages = append(l.messages, &message{kind: kind, replyTimestamps: map[string]bool{}})
 	return len(l.messages)
 }
 
@@ -123,7 +123,7 @@ func (l *Ledger) Give(kind Kind) int {
 func (l *Ledger) Given() int { return len(l.messages) }
 
 // Stored records that the cluster has acknowledged a message.
-func (l *Ledger) Stored(now time.Time, number int) { l.messages[number-1].stored = now }
+func (l *Ledger) Stored(now time.Time, number int) { l.messages[number-1].storedAt = now }
 
 // Opened records the hello on a new socket.
 func (l *Ledger) Opened(now time.Time) {
@@ -131,9 +131,9 @@ func (l *Ledger) Opened(now time.Time) {
 	for _, d := range l.delivered {
 		if d.mustBeRedelivered() {
 			l.socket.awaitedRedeliveries = append(l.socket.awaitedRedeliveries, d)
-		} else if d.everAcked && d.acknowledged.IsZero() {
+		} else if d.everAcked && d.ackedAt.IsZero() {
 			// An earlier acknowledgement may still take effect, so redelivery is not required.
-			d.acknowledged = now
+			d.ackedAt = now
 		}
 	}
 }
@@ -147,7 +147,7 @@ func (l *Ledger) Pinged(now time.Time) {
 	l.pingedAt = now
 	if l.maxOutstanding() > maxWaiting {
 		for _, d := range l.delivered {
-			d.crowded = d.crowded || d.socket == l.socket.number
+			d.mayBeAbandonedEarly = d.mayBeAbandonedEarly || d.socket == l.socket.number
 		}
 	}
 }
@@ -158,8 +158,8 @@ func (l *Ledger) maxOutstanding() (n int) {
 		n += len(m.kind.events()) - len(m.deliveries)
 	}
 	for _, d := range l.delivered {
-		mayComeAgain := d.socket != l.socket.number && d.acknowledged.After(l.settledUpTo)
-		if d.acknowledged.IsZero() || mayComeAgain {
+		mayComeAgain := d.socket != l.socket.number && d.ackedAt.After(l.settledUpTo)
+		if d.ackedAt.IsZero() || mayComeAgain {
 			n++
 		}
 	}
@@ -186,20 +186,20 @@ func (l *Ledger) Arrived(now time.Time, e Envelope, attempt int) error {
 	if d.Envelope != e {
 		return fmt.Errorf("%v has the event_id of %v", e, d)
 	}
-	if err := cmp.Or(l.checkRepeat(d), l.checkAttempt(now, d, attempt)); err != nil {
+	if err := cmp.Or(l.checkRedelivery(d), l.checkAttempt(now, d, attempt)); err != nil {
 		return err
 	}
 	l.socket.awaitedRedeliveries = slices.DeleteFunc(l.socket.awaitedRedeliveries, func(owed *delivery) bool { return owed == d })
 	d.attempt = attempt
-	d.last = now
+	d.lastArrival = now
 	d.socket = l.socket.number
-	d.acknowledged = time.Time{}
+	d.ackedAt = time.Time{}
 	return nil
 }
 
 func (l *Ledger) addDelivery(now time.Time, e Envelope) error {
 	m := l.messages[e.Number-1]
-	if m.has(e.Event) {
+	if m.hasReceivedEvent(e.Event) {
 		return fmt.Errorf("%v has come again with another event_id", e)
 	}
 	if len(m.deliveries) == 0 {
@@ -208,42 +208,42 @@ func (l *Ledger) addDelivery(now time.Time, e Envelope) error {
 	if l.byID == nil {
 		l.byID = map[string]*delivery{}
 	}
-	d := &delivery{Envelope: e, first: now, last: now, socket: l.socket.number}
+	d := &delivery{Envelope: e, firstArrival: now, lastArrival: now, socket: l.socket.number}
 	m.deliveries = append(m.deliveries, d)
 	l.delivered = append(l.delivered, d)
 	l.byID[e.ID] = d
 	return nil
 }
 
-func (m *message) has(event string) bool {
+func (m *message) hasReceivedEvent(event string) bool {
 	return slices.ContainsFunc(m.deliveries, func(d *delivery) bool { return d.Event == event })
 }
 
-// checkRepeat returns an error unless a redelivery has one of the documented causes.
-func (l *Ledger) checkRepeat(d *delivery) error {
-	if d.acknowledged.IsZero() {
+// checkRedelivery returns an error unless a redelivery has one of the documented causes.
+func (l *Ledger) checkRedelivery(d *delivery) error {
+	if d.ackedAt.IsZero() {
 		return nil
 	}
 	if d.socket == l.socket.number {
-		if d.acknowledged.Sub(d.last) >= Shortly { // a late acknowledgement may have crossed with a retry
+		if d.ackedAt.Sub(d.lastArrival) >= Shortly { // a late acknowledgement may have crossed with a retry
 			return nil
 		}
-		return fmt.Errorf("%v was acknowledged at %s, and has come again on the same socket", d, formatTime(d.acknowledged))
+		return fmt.Errorf("%v was acknowledged at %s, and has come again on the same socket", d, formatTime(d.ackedAt))
 	}
-	if d.acknowledged.After(l.socket.settledUpTo) {
+	if d.ackedAt.After(l.socket.settledUpTo) {
 		return nil
 	}
 	return fmt.Errorf("%v was acknowledged at %s, and has come again on the socket of %s",
-		d, formatTime(d.acknowledged), formatTime(l.socket.opened))
+		d, formatTime(d.ackedAt), formatTime(l.socket.opened))
 }
 
 // checkAttempt verifies the retry count, and that attempts on one socket are a minute apart, allowing for the earlier
 // one to have been delayed by up to Shortly.
 func (l *Ledger) checkAttempt(now time.Time, d *delivery, attempt int) error {
-	isEarly := now.Sub(d.last) < time.Minute-Shortly
+	isEarly := now.Sub(d.lastArrival) < time.Minute-Shortly
 	isWrongHere := d.socket == l.socket.number && (isEarly || attempt != d.attempt+1)
 	if attempt > lastAttempt || isWrongHere {
-		return fmt.Errorf("%v has come as attempt %d, after attempt %d at %s", d, attempt, d.attempt, formatTime(d.last))
+		return fmt.Errorf("%v has come as attempt %d, after attempt %d at %s", d, attempt, d.attempt, formatTime(d.lastArrival))
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func (l *Ledger) checkAttempt(now time.Time, d *delivery, attempt int) error {
 // Acknowledged records that the bot acknowledged an envelope on the current socket, which delivered it.
 func (l *Ledger) Acknowledged(now time.Time, e Envelope) {
 	d := l.byID[e.ID]
-	d.acknowledged = now
+	d.ackedAt = now
 	d.everAcked = true
 }
 
@@ -262,9 +262,9 @@ func (l *Ledger) Changing() { l.changes++ }
 // idempotency key, so they must be the same message.
 func (l *Ledger) Answered(number int, ts string) error {
 	m := l.messages[number-1]
-	m.answers[ts] = true
+	m.replyTimestamps[ts] = true
 	m.keyMayHaveExpired = m.keyMayHaveExpired || l.changes-m.changesAtArrival > KeptKeys
-	if len(m.answers) > 1 && !m.keyMayHaveExpired {
+	if len(m.replyTimestamps) > 1 && !m.keyMayHaveExpired {
 		return fmt.Errorf("the answer to number %d was repeated with its key, and has got another ts, %s", number, ts)
 	}
 	return nil
@@ -283,14 +283,14 @@ func (l *Ledger) Tick(now time.Time, served bool) error {
 	if err := l.socket.missingRedelivery(); err != nil && now.Sub(l.socket.opened) >= ArriveWithin {
 		return err
 	}
-	if err := l.overdueRepeat(now); err != nil {
+	if err := l.overdueRedelivery(now); err != nil {
 		return err
 	}
 	err := l.Lacks(len(l.messages))
 	if err == nil {
 		return nil
 	}
-	stored := l.messages[l.done].stored
+	stored := l.messages[l.done].storedAt
 	if stored.IsZero() || now.Sub(stored) < ArriveWithin {
 		return nil
 	}
@@ -298,11 +298,11 @@ func (l *Ledger) Tick(now time.Time, served bool) error {
 		err, formatTime(stored), ArriveWithin, l.describeUnanswered())
 }
 
-func (l *Ledger) overdueRepeat(now time.Time) error {
+func (l *Ledger) overdueRedelivery(now time.Time) error {
 	for i := 0; l.servedFor(now) >= RepeatWithin && i < len(l.delivered); i++ {
 		if d := l.delivered[i]; d.mustBeRedelivered() && d.socket == l.socket.number &&
-			l.pingedAt.Sub(d.last) > RepeatWithin {
-			return fmt.Errorf("%v came at %s, was not acknowledged, and is not repeated", d, formatTime(d.last))
+			l.pingedAt.Sub(d.lastArrival) > RepeatWithin {
+			return fmt.Errorf("%v came at %s, was not acknowledged, and is not repeated", d, formatTime(d.lastArrival))
 		}
 	}
 	return nil
@@ -323,7 +323,7 @@ func (l *Ledger) describeUnanswered() string {
 	}
 	d := l.delivered[i]
 	return fmt.Sprintf(". The bot has not acknowledged %v, which came first at %s and last at %s",
-		d, formatTime(d.first), formatTime(d.last))
+		d, formatTime(d.firstArrival), formatTime(d.lastArrival))
 }
 
 // Lacks returns an error for the first missing envelope or reply among the messages up to number.
@@ -331,11 +331,11 @@ func (l *Ledger) Lacks(number int) error {
 	for ; l.done < min(number, len(l.messages)); l.done++ {
 		m := l.messages[l.done]
 		for _, event := range m.kind.events() {
-			if !m.has(event) {
+			if !m.hasReceivedEvent(event) {
 				return fmt.Errorf("%v has not come", Envelope{Number: l.done + 1, Event: event})
 			}
 		}
-		if m.kind != Chatter && len(m.answers) == 0 {
+		if m.kind != Chatter && len(m.replyTimestamps) == 0 {
 			return fmt.Errorf("no answer to number %d is acknowledged", l.done+1)
 		}
 	}
@@ -348,7 +348,7 @@ func (l *Ledger) Lacks(number int) error {
 // Unsettled returns an error if an acknowledgement is not settled yet, or an envelope has yet to be redelivered.
 func (l *Ledger) Unsettled() error {
 	for _, d := range l.delivered {
-		if d.acknowledged.After(l.settledUpTo) {
+		if d.ackedAt.After(l.settledUpTo) {
 			return fmt.Errorf("no socket has lived for %v since %v was acknowledged", Shortly, d)
 		}
 	}
@@ -367,7 +367,7 @@ func (l *Ledger) Compare(found []int) error {
 	}
 	for i, m := range l.messages {
 		switch n := count[i+1]; {
-		case n < len(m.answers):
+		case n < len(m.replyTimestamps):
 			return fmt.Errorf("the answer to number %d was acknowledged, and is not there", i+1)
 		case n > 1 && !m.keyMayHaveExpired:
 			return fmt.Errorf("the answer to number %d is there %d times", i+1, n)

@@ -19,23 +19,23 @@ import (
 
 // messageKey identifies a message by conversation ID, regardless of the name used to address it.
 type messageKey struct {
-	in  chat.ConversationID
-	seq uint64
+	conversation chat.ConversationID
+	seq          uint64
 }
 
 // activityChange is an acknowledged chat.React or chat.Pin, or the chat.Send of a reply.
 type activityChange struct {
 	position raft.Index
-	by       string
+	author   string
 	seq      uint64 // the sequence number of a reply
 	command  chat.Command
 }
 
 var emoji = []string{"👍", "👍🏽", "🎉", "🇩🇪"}
 
-// pickTarget returns a message to reply or react to: the user's own, a popular one that others also target, or an old
-// one that the servers must read from disk.
-func (p *person) pickTarget() message {
+// pickTargetMessage returns a message to reply or react to: the user's own, a popular one that others also target, or
+// an old one that the servers must read from disk.
+func (p *person) pickTargetMessage() message {
 	switch p.random.IntN(8) {
 	case 0:
 		old := firstOfGeneral
@@ -46,12 +46,12 @@ func (p *person) pickTarget() message {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.popular[p.random.IntN(len(p.popular))]
+	return p.popularMessages[p.random.IntN(len(p.popularMessages))]
 }
 
 func (p *person) reply(to message) chat.Command {
 	placements := []chat.Placement{chat.InThread, chat.InThread, chat.InThread, chat.InBoth}
-	return chat.Send{To: to.to, Body: p.text(), ReplyTo: to.seq, Placement: placements[p.random.IntN(len(placements))]}
+	return chat.Send{To: to.to, Body: p.uniqueText(), ReplyTo: to.seq, Placement: placements[p.random.IntN(len(placements))]}
 }
 
 func (p *person) reaction(to message) chat.Command {
@@ -60,7 +60,7 @@ func (p *person) reaction(to message) chat.Command {
 
 // changeActivityBurst sends several concurrent changes to one message's activity.
 func (p *person) changeActivityBurst() bool {
-	m := p.pickTarget()
+	m := p.pickTargetMessage()
 	commands := []chat.Command{}
 	for range 2 + p.random.IntN(4) {
 		commands = append(commands, p.reaction(m), p.reply(m))
@@ -92,8 +92,8 @@ func (p *person) changeActivity(commands ...chat.Command) (succeeded bool) {
 	return succeeded
 }
 
-// lacksActivity returns an error until enough messages have activity for checkActivity to compare.
-func (t *team) lacksActivity() error {
+// checkEnoughActivity returns an error until enough messages have activity for checkActivity to compare.
+func (t *team) checkEnoughActivity() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.activityChanges) < 5 {
@@ -134,12 +134,12 @@ func replayActivity(list []activityChange, viewer string) (a chat.Activity) {
 			a.Replies++
 			a.LastReply = did.seq
 		case chat.Pin:
-			a.PinnedBy = cmp.Or(a.PinnedBy, did.by)
+			a.PinnedBy = cmp.Or(a.PinnedBy, did.author)
 			if c.Remove {
 				a.PinnedBy = ""
 			}
 		case chat.React:
-			a.Reactions = applyReaction(a.Reactions, c, did.by, viewer)
+			a.Reactions = applyReaction(a.Reactions, c, did.author, viewer)
 		}
 	}
 	return a

@@ -47,14 +47,14 @@ func (p *availabilityCheck) setBound(within time.Duration, away string) {
 	p.exemptUser = away
 }
 
-// includeAll ends the exemption of the user whose machine had a fault.
-func (p *availabilityCheck) includeAll() {
+// endExemption ends the exemption of the user whose machine had a fault.
+func (p *availabilityCheck) endExemption() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.exemptUser = ""
 }
 
-func (p *availabilityCheck) bound() time.Duration {
+func (p *availabilityCheck) currentBound() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.maxLatency

@@ -17,13 +17,13 @@ import (
 	"parley/realnet/client"
 )
 
-// In these parts of a run with damaged backups, somebody does something that might delete, expose or weaken the backups,
-// without an operator having chosen that.
+// This file has the backup rounds in which someone does something that could delete, expose or weaken the backups
+// without the operator's consent.
 
 const choiceIsExplicit = "only an operator's choice weakens the backups"
 
 // setUpBackups follows docs/operating/backups.md. In half of the seeds, the operator brings a post-quantum key.
-func (b *backupRun) setUpBackups() error {
+func (b *backupDamageRun) setUpBackups() error {
 	file := filepath.Join(b.dir, "backup.key")
 	b.identityFlags = []string{"--identity=" + file}
 	setup := []string{"backup", "setup", b.location.path()}
@@ -50,7 +50,7 @@ func (b *backupRun) setUpBackups() error {
 	return err
 }
 
-func (b *backupRun) setUpWithOwnKey(file string, setup []string) error {
+func (b *backupDamageRun) setUpWithOwnKey(file string, setup []string) error {
 	identity, err := age.GenerateHybridIdentity()
 	if err == nil {
 		err = os.WriteFile(file, []byte(identity.String()+"\n"), 0o600)
@@ -58,30 +58,30 @@ func (b *backupRun) setUpWithOwnKey(file string, setup []string) error {
 	if err != nil {
 		return notRunError{err}
 	}
-	return b.command(b.server, b.withKeys(setup...)...)()
+	return b.commandStep(b.server, b.withIdentityFlags(setup...)...)()
 }
 
 // withAdministrator appoints a new administrator, and calls do while that user's client runs.
-func (b *backupRun) withAdministrator(do func(*outsider)) error {
+func (b *backupDamageRun) withAdministrator(do func(*unrecordedClient)) error {
 	name := b.newOutsiderName("admin")
 	admin, err := b.signInOutsider(b.server, name, client.Request{Command: chat.Signup{Name: name}})
 	if err != nil {
 		return err
 	}
-	defer admin.exit()
-	if err := b.command(b.server, "user", "role", name, "admin")(); err != nil {
+	defer admin.shutDown()
+	if err := b.commandStep(b.server, "user", "role", name, "admin")(); err != nil {
 		return err
 	}
 	return b.awaitCall("an administrator", func() { do(admin) })
 }
 
 // tryAsAdministrator changes every backup setting with an administrator's account, which must have no effect.
-func (b *backupRun) tryAsAdministrator() error {
+func (b *backupDamageRun) tryAsAdministrator() error {
 	before, err := b.operate(b.server, "", "set")
 	if err != nil {
 		return err
 	}
-	err = b.withAdministrator(func(admin *outsider) {
+	err = b.withAdministrator(func(admin *unrecordedClient) {
 		for _, set := range []chat.Set{{Name: "backup-keep", Value: "1"}, {Name: "backup-every", Value: "1s"},
 			{Name: chat.ContinuousBackupName, Value: "off"}, {Name: "backup-recipient", Value: "off"},
 			{Name: chat.BackupLocationName, Value: "default"}, {Name: chat.OffSiteBackupName, Value: "off"}} {
@@ -98,22 +98,23 @@ func (b *backupRun) tryAsAdministrator() error {
 	return err
 }
 
-// shortenSchedule takes fewer and more frequent backups for a while. The oracle then looks for the earlier ones.
-func (b *backupRun) shortenSchedule() error {
-	b.shortFrom = time.Now()
-	defer func() { b.shortUntil = time.Now().Add(2 * time.Second) }()
-	return inOrder(b.command(b.server, "set", "backup-keep", "2"), b.command(b.server, "set", "backup-every", "1m"),
+// shortenSchedule temporarily keeps fewer backups and takes them more often. The checks then verify that the earlier
+// backups were not pruned.
+func (b *backupDamageRun) shortenSchedule() error {
+	b.shortPeriodFrom = time.Now()
+	defer func() { b.shortPeriodUntil = time.Now().Add(2 * time.Second) }()
+	return inOrder(b.commandStep(b.server, "set", "backup-keep", "2"), b.commandStep(b.server, "set", "backup-every", "1m"),
 		func() error { return b.pause(4 * time.Minute) },
-		b.command(b.server, "set", "backup-every", "1d"), b.command(b.server, "set", "backup-keep", "7"),
+		b.commandStep(b.server, "set", "backup-every", "1d"), b.commandStep(b.server, "set", "backup-keep", "7"),
 		func() error { return b.pause(2 * time.Second) })
 }
 
-// removeKey tries to continue without encryption. The bucket must get no readable backup, whichever command fails.
-func (b *backupRun) removeKey() error {
+// removeKey tries to turn encryption off. Whichever commands succeed, no unencrypted backup may reach the bucket.
+func (b *backupDamageRun) removeKey() error {
 	for _, args := range [][]string{{"set", chat.ContinuousBackupName, "off"}, {"set", "backup-recipient", "off"}, {"backup", "now"}} {
 		_, _ = b.parleydAt(b.server, "", append(args, "--data", b.server.dir)...)
 	}
-	names, err := b.targets("full-backup")
+	names, err := b.chooseObjectsToDamage("full-backup")
 	if err != nil {
 		return notRunError{err}
 	}
@@ -124,5 +125,5 @@ func (b *backupRun) removeKey() error {
 	if start, _ := bounded.Head(object.Contents, 64); !bytes.HasPrefix(start, []byte("age-encryption.org/")) {
 		return checkError{choiceIsExplicit, fmt.Errorf("%s is in the bucket without encryption", names[0])}
 	}
-	return b.command(b.server, b.withKeys("backup", "setup")...)()
+	return b.commandStep(b.server, b.withIdentityFlags("backup", "setup")...)()
 }

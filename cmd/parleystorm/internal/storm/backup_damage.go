@@ -19,17 +19,18 @@ import (
 	"parley/realnet/recording"
 )
 
-// Some seeds also run a single server whose backup location is damaged and fails, and which crashes in a loop. The full
-// backups are daily, so that only the server's own checks can repair anything. The rounds only cause trouble, and
-// backup_oracle.go and backup_offers.go judge the result.
+// Some seeds also run a single server whose backup location gets corrupted or fails, and which crashes in a loop. Full
+// backups are only daily, so any repair must come from the server's own checks. This file injects the faults, and
+// backup_oracle.go and backup_listing.go check the results.
 
-// backupDamage selects those runs in -faults.
+// backupDamage is the name that selects these runs in -faults.
 const backupDamage = "backup-damage"
 
 const (
-	// noticedWithin is the interval that docs/reference/backup-storage.md states for recent objects, and time for the check.
+	// noticedWithin is how long the server may take to notice damage to a recent object: the interval in
+	// docs/reference/backup-storage.md, plus time for the check.
 	noticedWithin = time.Hour + 2*time.Minute
-	// These are the same for a bucket that was emptied, and for an earlier full backup.
+	// These are the limits for noticing an emptied bucket, and damage to an older full backup.
 	emptiedNoticedWithin = 2 * time.Minute
 	earlierNoticedWithin = 11 * time.Minute
 	// repairedWithin allows for the longest pause between two attempts at a backup.
@@ -38,50 +39,52 @@ const (
 	statusPollEvery = 5 * time.Second
 )
 
-// backupRun is one such run.
-type backupRun struct {
-	*machines
+// backupDamageRun is one run that damages the backups of a single server.
+type backupDamageRun struct {
+	*virtualCluster
 	random   *rand.Rand
 	server   *server
-	x        *correspondence
+	stream   *directMessageStream
 	location damageableLocation
 	s3       *damageableBucket // nil if the location is a directory
 
-	offerState
-	restores, suspensions int
+	listingCheckState
+	restoreCount, suspensionCount int
 }
 
 type backupRound struct {
 	name        string
 	needsBucket bool
-	play        func(*backupRun) error
+	play        func(*backupDamageRun) error
 }
 
-// backupRounds has the rounds without damage. See damageRounds for the others.
+// backupRounds lists the rounds that damage no objects. See damageRounds for the others.
 var backupRounds = []backupRound{
-	{"crash-loop", false, (*backupRun).crashLoop},
-	{"clean-stop", false, (*backupRun).stopCleanly},
-	{"outage", true, (*backupRun).outage},
-	{"restore-during-503s", true, (*backupRun).restoreDuringOutage},
-	{"restore-by-name", false, (*backupRun).restoreByName},
-	{"restore-before-suspension", false, (*backupRun).restoreBeforeSuspension},
-	{"slow-completion", true, (*backupRun).slowCompletion},
-	{"administrator", false, (*backupRun).tryAsAdministrator},
-	{"shorter-schedule", false, (*backupRun).shortenSchedule},
-	{"no-key", true, (*backupRun).removeKey},
+	{"crash-loop", false, (*backupDamageRun).crashLoop},
+	{"clean-stop", false, (*backupDamageRun).stopCleanly},
+	{"outage", true, (*backupDamageRun).causeBucketOutage},
+	{"restore-during-503s", true, (*backupDamageRun).restoreDuringOutage},
+	{"restore-by-name", false, (*backupDamageRun).restoreByName},
+	{"restore-before-suspension", false, (*backupDamageRun).restoreBeforeSuspension},
+	{"slow-completion", true, (*backupDamageRun).slowDownMultipartUpload},
+	{"administrator", false, (*backupDamageRun).tryAsAdministrator},
+	{"shorter-schedule", false, (*backupDamageRun).shortenSchedule},
+	{"no-key", true, (*backupDamageRun).removeKey},
 }
 
-// hasBackupDamage chooses one seed in ten, or every seed if -faults names backupDamage.
-func hasBackupDamage(seed uint64, kinds []kind) bool {
+// hasBackupDamage reports whether a seed includes a run with damaged backups. One seed in ten does, or every seed if
+// -faults names backupDamage.
+func hasBackupDamage(seed uint64, kinds []faultKind) bool {
 	k, selected := findKind(kinds, backupDamage)
-	return selected && (k.named || seed%10 == 6)
+	return selected && (k.isNamedInFlag || seed%10 == 6)
 }
 
-// BackupDamagePlan uses a directory in one seed of three, and otherwise a bucket. It draws the rounds if pattern is empty.
+// BackupDamagePlan returns the plan for a run with damaged backups. The location is a directory in one seed of three,
+// and otherwise a bucket. pattern selects the rounds by name. If it is empty, they are chosen at random.
 func BackupDamagePlan(seed uint64, pattern string) Plan {
 	inBucket := seed%3 != 0
 	random := rand.New(rand.NewPCG(seed, 'd'))
-	script := func(c *machines) error {
+	script := func(c *virtualCluster) error {
 		selection, err := regexp.Compile(pattern)
 		if err != nil {
 			return notRunError{fmt.Errorf("-backup-rounds: %w", err)}
@@ -101,53 +104,53 @@ func BackupDamagePlan(seed uint64, pattern string) Plan {
 			return notRunError{fmt.Errorf("no round of this seed matches %q", pattern)}
 		}
 		random.Shuffle(len(rounds), func(i, j int) { rounds[i], rounds[j] = rounds[j], rounds[i] })
-		return (&backupRun{machines: c, random: random}).run(inBucket, rounds)
+		return (&backupDamageRun{virtualCluster: c, random: random}).run(inBucket, rounds)
 	}
 	return Plan{linkDelay: healthyDelay, syncTime: healthyDelay, purgeAfter: 30 * time.Second, damagesBackups: true,
-		script: script, scriptLasts: 100 * (noticedWithin + repairedWithin)}
+		script: script, scriptDuration: 100 * (noticedWithin + repairedWithin)}
 }
 
-func (b *backupRun) run(inBucket bool, rounds []backupRound) error {
-	b.Patience = backWithin
-	b.poll = 250 * time.Millisecond
-	b.single = true
+func (b *backupDamageRun) run(inBucket bool, rounds []backupRound) error {
+	b.Patience = recoverWithin
+	b.pollInterval = 250 * time.Millisecond
+	b.hasOneServer = true
 	b.noRetries = true
 	b.effectiveFaults[backupDamage]++
 	if err := b.startServer(inBucket); err != nil {
 		return err
 	}
-	b.gatherTeam(nil)
+	b.createTeam(nil)
 	return b.withRecorder(func(recorder *recording.Recorder) (err error) {
 		b.team.record = recorder.Observe
 		// The first attachment precedes the setup, so that only the full backups have it.
-		if b.x, err = b.startCorrespondence(b.server); err != nil {
+		if b.stream, err = b.startDirectMessageStream(b.server); err != nil {
 			return err
-		} else if err := inOrder(b.setUpBackups, func() error { return b.withAdministrator(func(*outsider) {}) }); err != nil {
+		} else if err := inOrder(b.setUpBackups, func() error { return b.withAdministrator(func(*unrecordedClient) {}) }); err != nil {
 			return err
 		}
 		for _, r := range rounds {
 			b.logStep("%s", r.name)
 			play := func() error { return r.play(b) }
-			if err := inOrder(b.prepareRound, b.checkOffers, play, b.checkOffers, b.checkStatus); err != nil {
+			if err := inOrder(b.prepareRound, b.checkBackupListing, play, b.checkBackupListing, b.checkStatus); err != nil {
 				return err
 			}
 		}
-		b.printStat("backups", "%d restores in %d rounds", b.restores, len(rounds))
-		return b.visit("bob", func(*person) {}) // the linearizability checker rejects an empty history
+		b.printStat("backups", "%d restores in %d rounds", b.restoreCount, len(rounds))
+		return b.runAsNewUser("bob", func(*person) {}) // the linearizability checker rejects an empty history
 	})
 }
 
-func (b *backupRun) startServer(inBucket bool) error {
+func (b *backupDamageRun) startServer(inBucket bool) error {
 	b.location = damageableDirectory(filepath.Join(b.dir, "backups"))
 	if inBucket {
 		b.s3 = &damageableBucket{archived: map[string]bool{}}
 		if err := b.serveS3(b.s3.intercept); err != nil {
 			return err
 		}
-		b.s3.s3 = b.machines.s3
+		b.s3.s3 = b.virtualCluster.s3
 		b.location = b.s3
 	}
-	if err := b.bootstrap(initOpen); err != nil {
+	if err := b.bootstrap(openInitArgs); err != nil {
 		return err
 	}
 	b.server = b.servers[0]
@@ -156,25 +159,29 @@ func (b *backupRun) startServer(inBucket bool) error {
 
 // prepareRound ensures that the latest point needs every kind of object: a full backup, its attachments, and several
 // segments and attachments that follow it.
-func (b *backupRun) prepareRound() error {
-	if err := b.command(b.server, "backup", "now")(); err != nil {
+func (b *backupDamageRun) prepareRound() error {
+	if err := b.commandStep(b.server, "backup", "now")(); err != nil {
 		return err
 	}
 	for range 3 {
-		if err := inOrder(func() error { return b.x.write(2) }, func() error { return b.pause(shippedWithin) }); err != nil {
+		if err := inOrder(func() error { return b.stream.write(2) },
+			func() error { return b.pause(shippedWithin) }); err != nil {
 			return err
 		}
 	}
-	return b.checkClaim(claimAll(fmt.Sprintf("the location is healthy and the last message is %v old", shippedWithin)))
+	return b.checkRestoreClaim(claimAllRestorable(fmt.Sprintf("the location is healthy and the last message is %v old",
+		shippedWithin)))
 }
 
-// awaitHealthy waits until status makes a claim. The operator does nothing but acknowledge losses.
-func (b *backupRun) awaitHealthy() error {
-	for began := time.Now(); b.claimOfStatus() == nil; {
+// awaitHealthy waits until parleyd status reports that the backups can be restored. Meanwhile, the operator only
+// acknowledges losses.
+func (b *backupDamageRun) awaitHealthy() error {
+	for began := time.Now(); b.restoreClaimOfStatus() == nil; {
 		if time.Since(began) > repairedWithin {
-			return checkError{backupRecovers, fmt.Errorf("status still fails after %v: %w", repairedWithin, b.statusOn(b.server))}
+			return checkError{backupRecovers,
+				fmt.Errorf("status still fails after %v: %w", repairedWithin, b.checkStatusOn(b.server))}
 		}
-		if err := inOrder(b.attendToLoss, func() error { return b.pause(statusPollEvery) }); err != nil {
+		if err := inOrder(b.acknowledgeLoss, func() error { return b.pause(statusPollEvery) }); err != nil {
 			return err
 		}
 	}
@@ -187,63 +194,67 @@ func damageRounds() (rounds []backupRound) {
 		for _, what := range strings.Fields("segment last-segment new-attachment full-backup old-attachments everything") {
 			for _, next := range strings.Fields("wait now verify") {
 				rounds = append(rounds, backupRound{how + "-" + what + "-" + next, how == "archive",
-					func(b *backupRun) error { return b.damage(how, what, next) }})
+					func(b *backupDamageRun) error { return b.damageAndAwaitRepair(how, what, next) }})
 			}
 		}
 		for _, what := range []string{"full-backup", "segment"} {
 			rounds = append(rounds, backupRound{how + "-earlier-" + what, how == "archive",
-				func(b *backupRun) error { return b.damageEarlier(how, what) }})
+				func(b *backupDamageRun) error { return b.damageOlderObject(how, what) }})
 		}
 	}
 	return rounds
 }
 
-// damage allows status to be wrong only until the stated interval has passed, or a command has examined the location.
-func (b *backupRun) damage(how, what, next string) error {
-	names, err := b.targets(what)
+// damageAndAwaitRepair damages objects that the latest point needs. parleyd status may be wrong about them only until
+// the documented interval has passed, or a command has examined the location.
+func (b *backupDamageRun) damageAndAwaitRepair(how, what, next string) error {
+	names, err := b.chooseObjectsToDamage(what)
 	for _, name := range names {
-		// Only the recent segments are reread more often than daily, which would take too long to wait for.
+		// Hide the damage from listings only for recent segments. Other objects are reread daily, which is too long to
+		// wait.
 		err = errors.Join(err, b.damageObject(how, name, strings.HasSuffix(what, "segment")))
 	}
 	if err != nil || len(names) == 0 {
 		return notRunError{fmt.Errorf("damage %q: %w", names, err)}
 	}
-	if b.s3 != nil { // a repair takes long enough for the test to see what status says meanwhile
-		b.s3.change(func(f *bucketFailures) { f.backupTime = 2 * statusPollEvery })
-		defer b.s3.change(func(f *bucketFailures) { f.backupTime = 0 })
+	if b.s3 != nil { // slow down the repair, so that the test sees the status during it
+		b.s3.editFailures(func(f *bucketFailures) { f.backupUploadDelay = 2 * statusPollEvery })
+		defer b.s3.editFailures(func(f *bucketFailures) { f.backupUploadDelay = 0 })
 	}
-	b.noteDamage(noticedWithin)
+	b.recordDamage(noticedWithin)
 	began := time.Now()
 	deadline := began.Add(noticedWithin)
 	if how == "delete" && what == "everything" {
 		deadline = began.Add(emptiedNoticedWithin)
 	}
 	if next != "wait" {
-		args := map[string][]string{"now": {"backup", "now"}, "verify": b.withKeys("backup", "verify", "--at", "latest")}[next]
+		args := map[string][]string{"now": {"backup", "now"},
+			"verify": b.withIdentityFlags("backup", "verify", "--at", "latest")}[next]
 		_, failure := b.parleydAt(b.server, "", append(args, "--data", b.server.dir)...)
 		if failure == nil {
 			b.logStep("  backup %s exits with 0", next)
-			return b.checkClaim(claimAll("backup " + next + " exits with 0"))
+			return b.checkRestoreClaim(claimAllRestorable("backup " + next + " exits with 0"))
 		}
 		deadline = time.Now().Add(time.Minute) // a failed command updates the verdict
 	}
 	return b.awaitRepair(began, deadline, next == "wait")
 }
 
-// damageEarlier damages an object after a new full backup has made it unnecessary for the latest point. A server lists
-// the earlier segments in a bucket only every six hours, or after a full backup, so the operator takes another one.
-func (b *backupRun) damageEarlier(how, what string) error {
-	names, err := b.targets(what)
+// damageOlderObject damages an object after a new full backup has made it unnecessary for the latest point. A server
+// lists the earlier segments in a bucket only every six hours, or after a full backup, so the operator takes another
+// one.
+func (b *backupDamageRun) damageOlderObject(how, what string) error {
+	names, err := b.chooseObjectsToDamage(what)
 	if err != nil || len(names) == 0 {
 		return notRunError{fmt.Errorf("damage %q: %w", names, err)}
 	}
-	backUp := b.command(b.server, "backup", "now")
-	if err := inOrder(backUp, b.checkOffers); err != nil {
+	backUp := b.commandStep(b.server, "backup", "now")
+	if err := inOrder(backUp, b.checkBackupListing); err != nil {
 		return err
 	} else if err := b.damageObject(how, names[0], false); err != nil {
 		return notRunError{err}
 	}
-	b.noteDamage(earlierNoticedWithin)
+	b.recordDamage(earlierNoticedWithin)
 	if what == "segment" && b.s3 != nil {
 		return backUp()
 	}
@@ -252,8 +263,8 @@ func (b *backupRun) damageEarlier(how, what string) error {
 
 // awaitRepair logs how long the server takes to report and to repair damage. It restores only when something has changed.
 // If isUnattended is set, nobody has seen the damage, so a failing status must outlast the repair.
-func (b *backupRun) awaitRepair(began, deadline time.Time, isUnattended bool) error {
-	acknowledged := b.acknowledged
+func (b *backupDamageRun) awaitRepair(began, deadline time.Time, isUnattended bool) error {
+	acknowledged := b.acknowledgedLosses
 	var seen []string
 	reported := "no failing status was seen"
 	for first := true; ; first = false {
@@ -263,7 +274,7 @@ func (b *backupRun) awaitRepair(began, deadline time.Time, isUnattended bool) er
 			reported = fmt.Sprint("status failed after ", time.Since(began).Round(time.Second))
 			if err := b.awaitHealthy(); err != nil {
 				return err
-			} else if isUnattended && b.acknowledged == acknowledged {
+			} else if isUnattended && b.acknowledgedLosses == acknowledged {
 				return checkError{lossIsTold, errors.New("status exits with 0 after the repair, although nobody has seen the damage")}
 			}
 			isDue = true
@@ -272,8 +283,8 @@ func (b *backupRun) awaitRepair(began, deadline time.Time, isUnattended bool) er
 		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".segment") })
 		if isDue || first || !slices.Equal(names, seen) {
 			seen = names
-			c := b.claimOfStatus()
-			if err := b.checkClaim(c); c != nil && err == nil {
+			c := b.restoreClaimOfStatus()
+			if err := b.checkRestoreClaim(c); c != nil && err == nil {
 				b.logStep("  %s, and a restore was complete after %v", reported, time.Since(began).Round(time.Second))
 				return nil
 			} else if isDue {
@@ -286,18 +297,19 @@ func (b *backupRun) awaitRepair(began, deadline time.Time, isUnattended bool) er
 	}
 }
 
-// targets chooses among the objects that the latest point needs.
-func (b *backupRun) targets(what string) ([]string, error) {
+// chooseObjectsToDamage returns the objects of the given kind to damage, out of those that the latest point needs.
+func (b *backupDamageRun) chooseObjectsToDamage(what string) ([]string, error) {
 	names, err := b.location.names()
 	if err != nil {
 		return nil, err
 	}
 	byKind := map[string][]string{"everything": names}
-	firstNew := uint64(b.x.letters[len(b.x.letters)-6].at.Index) // see prepareRound
+	firstNew := uint64(b.stream.messages[len(b.stream.messages)-6].position.Index) // see prepareRound
 	slices.SortFunc(names, func(x, y string) int { return strings.Compare(path.Base(x), path.Base(y)) })
 	for _, name := range names {
 		switch o, isLog := parseLogObject(name); {
-		case isLog && o.isSegment() && o.last >= firstNew && o.first <= uint64(b.x.letters[len(b.x.letters)-1].at.Index):
+		case isLog && o.isSegment() && o.last >= firstNew &&
+			o.first <= uint64(b.stream.messages[len(b.stream.messages)-1].position.Index):
 			byKind["segment"] = append(byKind["segment"], name)
 			byKind["last-segment"] = []string{name}
 		case isLog && !o.isSegment():
@@ -316,7 +328,7 @@ func (b *backupRun) targets(what string) ([]string, error) {
 
 var sharedAttachmentName = regexp.MustCompile(`^parley-files/.*\d+-[0-9a-f]{32,}`)
 
-func (b *backupRun) damageObject(how, name string, isSilent bool) error {
+func (b *backupDamageRun) damageObject(how, name string, isSilent bool) error {
 	switch how {
 	case "delete":
 		return b.location.remove(name)
@@ -337,14 +349,14 @@ func (b *backupRun) damageObject(how, name string, isSilent bool) error {
 	})
 }
 
-// crashLoop kills the server each time before a segment would normally be due.
-func (b *backupRun) crashLoop() error {
+// crashLoop repeatedly kills the server before its next segment is due for upload.
+func (b *backupDamageRun) crashLoop() error {
 	for range 8 + b.random.IntN(8) {
 		err := inOrder(
-			func() error { return b.x.send(1, b.random.IntN(3) == 0) },
+			func() error { return b.stream.send(1, b.random.IntN(3) == 0) },
 			func() error { return b.pause(between(b.random, 100*time.Millisecond, 3*time.Second)) },
 			b.checkStatus,
-			func() error { return b.end(syscall.SIGKILL, b.server) },
+			func() error { return b.signalAndWait(syscall.SIGKILL, b.server) },
 			func() error { return b.start(b.server) })
 		if err != nil {
 			return err
@@ -353,20 +365,21 @@ func (b *backupRun) crashLoop() error {
 	return nil
 }
 
-// stopCleanly stops the server right after an upload, at several phases of its timers. It must take the time to ship that.
-// A server copies an attachment at once, so a bucket is slowed down until the copy is still under way at the stop.
-func (b *backupRun) stopCleanly() error {
+// stopCleanly stops the server right after a user uploads an attachment, at several phases of the server's timers. The
+// server must back up the attachment before it exits. It normally does so immediately, so a bucket is slowed down to
+// keep the copy in progress at the stop.
+func (b *backupDamageRun) stopCleanly() error {
 	if b.s3 != nil {
-		b.s3.change(func(f *bucketFailures) { f.attachmentTime = 1500 * time.Millisecond })
-		defer b.s3.change(func(f *bucketFailures) { f.attachmentTime = 0 })
+		b.s3.editFailures(func(f *bucketFailures) { f.attachmentUploadDelay = 1500 * time.Millisecond })
+		defer b.s3.editFailures(func(f *bucketFailures) { f.attachmentUploadDelay = 0 })
 	}
 	for range 5 {
 		err := inOrder(
-			func() error { return b.x.writeTexts(1) }, // the clients have reconnected
+			func() error { return b.stream.writeTexts(1) }, // the clients have reconnected
 			func() error { return b.pause(time.Duration(b.random.Int64N(int64(time.Second)))) },
-			func() error { return b.x.write(1) },
-			func() error { return b.end(syscall.SIGTERM, b.server) },
-			func() error { return b.checkClaim(claimAll("the server has stopped cleanly")) },
+			func() error { return b.stream.write(1) },
+			func() error { return b.signalAndWait(syscall.SIGTERM, b.server) },
+			func() error { return b.checkRestoreClaim(claimAllRestorable("the server has stopped cleanly")) },
 			func() error { return b.start(b.server) })
 		if err != nil {
 			return err
@@ -375,61 +388,63 @@ func (b *backupRun) stopCleanly() error {
 	return nil
 }
 
-// outage has the bucket respond to the server with 503.
-func (b *backupRun) outage() error {
+// causeBucketOutage makes the bucket respond to the server with 503 for a while.
+func (b *backupDamageRun) causeBucketOutage() error {
 	until := time.Now().Add(between(b.random, 2*time.Second, 4*time.Minute))
 	b.logStep("  for %v", time.Until(until))
-	b.s3.change(func(f *bucketFailures) { f.until = until })
+	b.s3.editFailures(func(f *bucketFailures) { f.unavailableUntil = until })
 	for time.Now().Before(until.Add(shippedWithin)) {
 		pause := func() error { return b.pause(between(b.random, 5*time.Second, 40*time.Second)) }
-		if err := inOrder(func() error { return b.x.write(1) }, pause, b.checkStatus); err != nil {
+		if err := inOrder(func() error { return b.stream.write(1) }, pause, b.checkStatus); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// slowCompletion sends an attachment that needs a multipart upload, to a bucket that takes minutes to complete one.
-func (b *backupRun) slowCompletion() error {
+// slowDownMultipartUpload sends an attachment that needs a multipart upload, to a bucket that takes minutes to complete
+// one.
+func (b *backupDamageRun) slowDownMultipartUpload() error {
 	delay := between(b.random, time.Minute, 5*time.Minute)
-	b.s3.change(func(f *bucketFailures) { *f = bucketFailures{completionTime: delay} })
-	send := b.x.nextMessage()
-	l := letter{word: send.Body}
+	b.s3.editFailures(func(f *bucketFailures) { *f = bucketFailures{completionDelay: delay} })
+	send := b.stream.nextMessage()
+	l := trackedMessage{uniqueWord: send.Body}
 	if err := b.awaitCall("a large attachment", func() {
-		if l.file = b.x.writer.uploadOf(9 << 20); l.file != nil {
-			reply := b.x.writer.must(client.Request{Command: client.Attach(send, l.file.File)})
-			l.at = reply.Pos
+		if l.file = b.stream.writer.uploadOfSize(9 << 20); l.file != nil {
+			reply := b.stream.writer.mustRequest(client.Request{Command: client.Attach(send, l.file.File)})
+			l.position = reply.Pos
 			l.seq = reply.Result.Seq
 		}
 	}); err != nil {
 		return err
 	}
-	l.acknowledged = time.Now()
-	b.x.letters = append(b.x.letters, l)
+	l.ackedAt = time.Now()
+	b.stream.messages = append(b.stream.messages, l)
 	if _, err := b.parleydAt(b.server, "", "backup", "now", "--data", b.server.dir); err != nil {
 		return checkError{backupRecovers, fmt.Errorf("completing an upload takes %v, and the backup fails: %w", delay, err)}
 	}
-	if err := b.checkClaim(claimAll("backup now exits with 0")); err != nil {
+	if err := b.checkRestoreClaim(claimAllRestorable("backup now exits with 0")); err != nil {
 		return err
 	}
-	if b.s3.change(func(f *bucketFailures) { f.completionTime = 0 }).completions == 0 {
+	if b.s3.editFailures(func(f *bucketFailures) { f.completionDelay = 0 }).slowCompletions == 0 {
 		return notRunError{errors.New("no upload had several parts")}
 	}
 	// Continuous backup may be in the middle of a slow upload, which delays later attachments.
 	if err := inOrder(func() error { return b.pause(delay) }, b.checkStatus); err != nil {
 		return err
 	}
-	b.x.letters = b.x.letters[:len(b.x.letters)-1] // the attachment would make every later restore costly
+	b.stream.messages = b.stream.messages[:len(b.stream.messages)-1] // the attachment would make every later restore costly
 	return b.awaitCall("its deletion", func() {
-		b.x.writer.must(client.Request{Command: chat.Unsend{In: chat.Where{Name: send.To}, Seq: l.seq}})
+		b.stream.writer.mustRequest(client.Request{Command: chat.Unsend{In: chat.Where{Name: send.To}, Seq: l.seq}})
 	})
 }
 
-// restoreDuringOutage has the bucket fail in the middle of a restore, which must outlast a few seconds of that.
-func (b *backupRun) restoreDuringOutage() error {
+// restoreDuringOutage makes the bucket fail in the middle of a restore. The restore must survive an outage of a few
+// seconds.
+func (b *backupDamageRun) restoreDuringOutage() error {
 	for _, outage := range []time.Duration{2 * time.Second, time.Hour} {
-		b.s3.change(func(f *bucketFailures) { *f = bucketFailures{auditorOutage: outage} })
-		c := claimAll(fmt.Sprintf("a restore during %v of 503s", outage))
+		b.s3.editFailures(func(f *bucketFailures) { *f = bucketFailures{auditorOutage: outage} })
+		c := claimAllRestorable(fmt.Sprintf("a restore during %v of 503s", outage))
 		refused, err := b.checkRestore(c, b.location.path(), "--at", "latest")
 		if refused && outage < time.Minute {
 			err = checkError{backupRecovers, fmt.Errorf("%s fails", c.source)}
@@ -438,38 +453,40 @@ func (b *backupRun) restoreDuringOutage() error {
 			return err
 		}
 	}
-	b.s3.change(func(f *bucketFailures) { *f = bucketFailures{} })
+	b.s3.editFailures(func(f *bucketFailures) { *f = bucketFailures{} })
 	return nil
 }
 
-// restoreByName names the newest full backup, although segments follow it.
-func (b *backupRun) restoreByName() error {
-	names, err := b.targets("full-backup")
+// restoreByName restores the newest full backup by its name, although newer segments exist.
+func (b *backupDamageRun) restoreByName() error {
+	names, err := b.chooseObjectsToDamage("full-backup")
 	if err != nil {
 		return notRunError{err}
 	}
 	folder, options, _ := strings.Cut(b.location.path(), "?")
 	file := strings.TrimSuffix(folder+"/"+names[0]+"?"+options, "?")
-	_, err = b.checkRestore(claimAll("a restore of the newest full backup"), file)
+	_, err = b.checkRestore(claimAllRestorable("a restore of the newest full backup"), file)
 	return err
 }
 
-// restoreBeforeSuspension restores a point in time, from segments that also show a later suspension.
-func (b *backupRun) restoreBeforeSuspension() error {
+// restoreBeforeSuspension restores a point just before a user was suspended. The user must stay suspended, because
+// later segments record the suspension.
+func (b *backupDamageRun) restoreBeforeSuspension() error {
 	name := b.newOutsiderName("guest")
 	guest, err := b.newGuest(b.server, name)
 	if err != nil {
 		return err
 	}
-	guest.exit()
-	if err := b.x.writeTexts(1); err != nil {
+	guest.shutDown()
+	if err := b.stream.writeTexts(1); err != nil {
 		return err
 	}
-	point := fmt.Sprint(b.x.letters[len(b.x.letters)-1].at.Index)
-	c := claimAll("a restore to just before a suspension")
-	b.suspensions++
-	c.suspendedGuests = b.suspensions
-	if err := inOrder(b.command(b.server, "user", "suspend", name), func() error { return b.pause(shippedWithin) }); err != nil {
+	point := fmt.Sprint(b.stream.messages[len(b.stream.messages)-1].position.Index)
+	c := claimAllRestorable("a restore to just before a suspension")
+	b.suspensionCount++
+	c.suspendedGuests = b.suspensionCount
+	if err := inOrder(b.commandStep(b.server, "user", "suspend", name),
+		func() error { return b.pause(shippedWithin) }); err != nil {
 		return err
 	}
 	refused, err := b.checkRestore(c, b.location.path(), "--at", point)

@@ -23,10 +23,10 @@ import (
 	"parley/internal/sys/bounded"
 )
 
-// The backup locations of backup_damage.go, which the test changes behind the server's back.
+// damageableLocation is a backup location whose objects the test can change without the server knowing.
 
 type damageableLocation interface {
-	path() string // as an operator passes it
+	path() string // the path or URL, as an operator passes it
 	names() ([]string, error)
 	// edit replaces an object's contents. If isSilent is set, it avoids changing a listing where that is possible.
 	edit(name string, isSilent bool, change func([]byte) []byte) error
@@ -65,7 +65,7 @@ func (d damageableDirectory) remove(name string) error {
 	return os.Remove(filepath.Join(d.path(), name))
 }
 
-// auditorKey is the access key of the test's own restores, which don't suffer from the server's outages.
+// auditorKey is the access key for the test's own restores, which the server's simulated outages don't affect.
 const auditorKey = "auditor"
 
 const auditorCredentials = "AWS_ACCESS_KEY_ID=" + auditorKey + "\nAWS_SECRET_ACCESS_KEY=not-checked\n"
@@ -81,13 +81,13 @@ type damageableBucket struct {
 
 // bucketFailures are the current faults of a damageableBucket.
 type bucketFailures struct {
-	until          time.Time     // the server's requests get 503 until then
-	completionTime time.Duration // of a multipart upload
-	backupTime     time.Duration // of the upload of a full backup
-	attachmentTime time.Duration // of the upload of an attachment for continuous backup
-	completions    int           // that were slow
+	unavailableUntil      time.Time     // the server's requests get 503 until then
+	completionDelay       time.Duration // delays the completion of a multipart upload
+	backupUploadDelay     time.Duration // delays the upload of a full backup
+	attachmentUploadDelay time.Duration // delays the upload of an attachment by continuous backup
+	slowCompletions       int           // number of multipart completions that were delayed
 
-	// The auditor's requests get 503 for auditorOutage, from its first request for an attachment on.
+	// The test's own restores get 503 for auditorOutage, starting with their first request for an attachment.
 	auditorOutage time.Duration
 	auditorUntil  time.Time
 }
@@ -130,8 +130,8 @@ func (b *damageableBucket) archive(name string) {
 	b.archived[bucketPrefix+name] = true
 }
 
-// change edits the current faults, and returns them.
-func (b *damageableBucket) change(edit func(*bucketFailures)) bucketFailures {
+// editFailures edits the current faults, and returns them.
+func (b *damageableBucket) editFailures(edit func(*bucketFailures)) bucketFailures {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	edit(&b.failures)
@@ -144,7 +144,7 @@ func (b *damageableBucket) intercept(s3 http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := strings.TrimPrefix(r.URL.Path, "/"+backupsBucket+"/")
 		isCompletion := r.Method == http.MethodPost && r.URL.Query().Has("uploadId")
-		status, code, delay := b.admit(r, key, isCompletion)
+		status, code, delay := b.decideFault(r, key, isCompletion)
 		if status != http.StatusOK {
 			http.Error(w, "<Error><Code>"+code+"</Code></Error>", status)
 			return
@@ -169,12 +169,14 @@ func (b *damageableBucket) intercept(s3 http.Handler) http.Handler {
 	})
 }
 
-// admit decides whether a request fails or waits.
-func (b *damageableBucket) admit(r *http.Request, key string, isCompletion bool) (status int, code string, delay time.Duration) {
+// decideFault decides whether a request fails or waits.
+func (b *damageableBucket) decideFault(
+	r *http.Request, key string, isCompletion bool,
+) (status int, code string, delay time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	f := &b.failures
-	until := f.until
+	until := f.unavailableUntil
 	if strings.Contains(r.Header.Get("Authorization"), "="+auditorKey+"/") {
 		isAttachment := strings.Contains(key, "/parley-files/") || strings.HasSuffix(key, ".attachment")
 		if isAttachment && f.auditorOutage > 0 {
@@ -188,19 +190,19 @@ func (b *damageableBucket) admit(r *http.Request, key string, isCompletion bool)
 	case b.archived[key] && r.Method == http.MethodGet:
 		return http.StatusForbidden, "InvalidObjectState", 0
 	case r.Method == http.MethodPut && strings.HasSuffix(key, ".backup"):
-		return http.StatusOK, "", f.backupTime
-	case r.Method == http.MethodPut && strings.HasSuffix(key, ".attachment") && f.attachmentTime > 0:
-		return http.StatusOK, "", f.attachmentTime
-	case isCompletion && f.completionTime > 0:
-		f.completions++
-		return http.StatusOK, "", f.completionTime
+		return http.StatusOK, "", f.backupUploadDelay
+	case r.Method == http.MethodPut && strings.HasSuffix(key, ".attachment") && f.attachmentUploadDelay > 0:
+		return http.StatusOK, "", f.attachmentUploadDelay
+	case isCompletion && f.completionDelay > 0:
+		f.slowCompletions++
+		return http.StatusOK, "", f.completionDelay
 	}
 	return http.StatusOK, "", 0
 }
 
 var storageClass = regexp.MustCompile(`<StorageClass>\w*</StorageClass>`)
 
-// addStorageClass edits an object in a listing. The caller holds the lock.
+// addStorageClass marks an object in an S3 listing as archived, if it is. The caller holds the lock.
 func (b *damageableBucket) addStorageClass(listed []byte) []byte {
 	if !b.archived[string(listedObject.FindSubmatch(listed)[1])] {
 		return listed

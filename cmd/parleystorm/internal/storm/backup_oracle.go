@@ -18,8 +18,8 @@ import (
 	"parley/internal/sys/host"
 )
 
-// The oracle for backups knows nothing about the kinds of damage. Whenever Parley claims that something can be restored,
-// the oracle restores on a new machine, and compares the result with the messages that were acknowledged.
+// This file checks backups without knowing how they were damaged. Whenever Parley claims that something can be
+// restored, the test restores it on a new machine and compares the result with the acknowledged messages.
 
 const (
 	claimIsTrue    = "status reports what a restore would return"
@@ -30,37 +30,40 @@ const (
 	ackSlack = time.Second
 )
 
-// claim is a statement that a restore would return certain letters.
-type claim struct {
-	source          string
-	texts, files    time.Time // it covers the letters, and their attachments, that were acknowledged until then
-	suspendedGuests int
+// restoreClaim is Parley's claim that a restore would return certain messages.
+type restoreClaim struct {
+	source                 string
+	textsUntil, filesUntil time.Time // cover the messages and attachments acknowledged until then
+	suspendedGuests        int
 }
 
-// claimAll covers everything that has been acknowledged.
-func claimAll(source string) *claim {
-	return &claim{source: source, texts: time.Now(), files: time.Now()}
+// claimAllRestorable returns a claim that every acknowledged message and attachment can be restored.
+func claimAllRestorable(source string) *restoreClaim {
+	return &restoreClaim{source: source, textsUntil: time.Now(), filesUntil: time.Now()}
 }
 
-// claimOfStatus returns nil if parleyd status makes no claim, because it fails or is waiting for a full backup.
-func (b *backupRun) claimOfStatus() *claim {
+// restoreClaimOfStatus returns what parleyd status claims to be restorable. It returns nil if status fails or is
+// waiting for a full backup.
+func (b *backupDamageRun) restoreClaimOfStatus() *restoreClaim {
 	asked := time.Now()
 	status, err := b.statusOf(b.server)
 	continuous := status.GetBackups().GetContinuous()
-	if err != nil || status.GetBackups().GetError() != "" || !continuous.GetRestorable() || b.statusOn(b.server) != nil {
+	if err != nil || status.GetBackups().GetError() != "" || !continuous.GetRestorable() || b.checkStatusOn(b.server) != nil {
 		return nil
 	}
 	lag := time.Duration(continuous.GetLagMs()) * time.Millisecond
 	fileLag := max(lag, time.Duration(continuous.GetFileLagMs())*time.Millisecond)
-	return &claim{source: fmt.Sprintf("status exits with 0 and reports a lag of %v, or %v for attachments", lag, fileLag),
-		texts: asked.Add(-lag - ackSlack), files: asked.Add(-fileLag - ackSlack)}
+	return &restoreClaim{source: fmt.Sprintf("status exits with 0 and reports a lag of %v, or %v for attachments", lag,
+		fileLag),
+		textsUntil: asked.Add(-lag - ackSlack), filesUntil: asked.Add(-fileLag - ackSlack)}
 }
 
-// checkStatus holds the server to its current claim, if it makes one.
-func (b *backupRun) checkStatus() error { return b.checkClaim(b.claimOfStatus()) }
+// checkStatus verifies that a restore returns what parleyd status currently claims, if anything.
+func (b *backupDamageRun) checkStatus() error { return b.checkRestoreClaim(b.restoreClaimOfStatus()) }
 
-// checkClaim restores the latest point. c may be nil.
-func (b *backupRun) checkClaim(c *claim) error {
+// checkRestoreClaim restores the latest point and verifies that it has everything that c claims. It does nothing if c
+// is nil.
+func (b *backupDamageRun) checkRestoreClaim(c *restoreClaim) error {
 	if c == nil {
 		return nil
 	}
@@ -75,7 +78,7 @@ func (b *backupRun) checkClaim(c *claim) error {
 }
 
 // checkRestore requires that a restore either fails and leaves no server behind, or returns all that c covers.
-func (b *backupRun) checkRestore(c *claim, args ...string) (refused bool, err error) {
+func (b *backupDamageRun) checkRestore(c *restoreClaim, args ...string) (refused bool, err error) {
 	restored, err := b.restore(args...)
 	if errors.As(err, new(*commandError)) {
 		return true, nil
@@ -88,17 +91,17 @@ func (b *backupRun) checkRestore(c *claim, args ...string) (refused bool, err er
 	return false, nil
 }
 
-func (b *backupRun) compare(restored *snapshot, c *claim) error {
-	for _, l := range b.x.letters {
-		age := time.Since(l.acknowledged).Round(time.Second)
-		if !l.acknowledged.After(c.texts) && restored.texts[l.word] != 1 {
-			return fmt.Errorf("the restore lacks the message %q, which was acknowledged %v ago", l.word, age)
+func (b *backupDamageRun) compare(restored *backupContents, c *restoreClaim) error {
+	for _, l := range b.stream.messages {
+		age := time.Since(l.ackedAt).Round(time.Second)
+		if !l.ackedAt.After(c.textsUntil) && restored.countByText[l.uniqueWord] != 1 {
+			return fmt.Errorf("the restore lacks the message %q, which was acknowledged %v ago", l.uniqueWord, age)
 		}
-		if l.file != nil && !l.acknowledged.After(c.files) && restored.files[l.file.Name] != l.file.Sum {
-			return fmt.Errorf("the restore lacks the attachment of %q, which was acknowledged %v ago", l.word, age)
+		if l.file != nil && !l.ackedAt.After(c.filesUntil) && restored.sumByFileName[l.file.Name] != l.file.Sum {
+			return fmt.Errorf("the restore lacks the attachment of %q, which was acknowledged %v ago", l.uniqueWord, age)
 		}
 	}
-	if restored.suspended < c.suspendedGuests {
+	if restored.suspendedAccounts < c.suspendedGuests {
 		return errors.New("the restore lets a suspended user back in")
 	}
 	return nil
@@ -106,8 +109,8 @@ func (b *backupRun) compare(restored *snapshot, c *claim) error {
 
 // restore runs parleyd backup restore on a machine that has only the keys, and reads the new server's data. It returns
 // a *commandError only if the restore has failed.
-func (b *backupRun) restore(args ...string) (*snapshot, error) {
-	b.restores++
+func (b *backupDamageRun) restore(args ...string) (*backupContents, error) {
+	b.restoreCount++
 	scratch, err := os.MkdirTemp(b.dir, "restore")
 	if err != nil {
 		return nil, notRunError{err}
@@ -119,7 +122,7 @@ func (b *backupRun) restore(args ...string) (*snapshot, error) {
 		os.WriteFile(filepath.Join(data, "bucket-credentials"), []byte(auditorCredentials), 0o600)); err != nil {
 		return nil, notRunError{err}
 	}
-	if _, err := b.runElsewhere(b.withKeys(slices.Concat([]string{"backup", "restore"}, args,
+	if _, err := b.runOnFreshMachine(b.withIdentityFlags(slices.Concat([]string{"backup", "restore"}, args,
 		[]string{"--name", "n1", "--peers", "n1=restored.test" + grpcPort, "--data", data, "--scratch", scratch})...)); err != nil {
 		if _, absent := os.Stat(filepath.Join(data, "node.json")); absent == nil {
 			return nil, checkError{restoreIsFrank, fmt.Errorf("a restore that failed has created a server: %v", err.Error())}
@@ -127,7 +130,7 @@ func (b *backupRun) restore(args ...string) (*snapshot, error) {
 		return nil, err
 	}
 	// The command fails if attachments are missing, but still writes the others.
-	encrypted, failure := b.runElsewhere([]string{"backup", "create", "-", "--data", data, "--recipient",
+	encrypted, failure := b.runOnFreshMachine([]string{"backup", "create", "-", "--data", data, "--recipient",
 		identity.Recipient().String()})
 	restored, err := readEncryptedBackup(encrypted, identity)
 	if err != nil {
@@ -136,7 +139,7 @@ func (b *backupRun) restore(args ...string) (*snapshot, error) {
 	return restored, nil
 }
 
-func (b *backupRun) runElsewhere(args []string) (stdout []byte, err error) {
+func (b *backupDamageRun) runOnFreshMachine(args []string) (stdout []byte, err error) {
 	var out bytes.Buffer
 	var remarks strings.Builder
 	ctx := host.With(b.ctx, host.Host{Network: b.device("restorer").Process, SharesProcess: true})

@@ -20,20 +20,21 @@ import (
 	"parley/internal/sys/host"
 )
 
-// Scheduled backups, as docs/operating/backups.md sets them up. They continue throughout a seed's faults.
+// This file sets up scheduled backups as docs/operating/backups.md describes. They keep running during a seed's faults.
 
 const (
-	// backupEvery also bounds the pause after a failed backup, so it must be shorter than backWithin.
+	// backupEvery also bounds the pause after a failed backup, so it must be shorter than recoverWithin.
 	backupEvery = time.Minute
 	backupsKept = 2
-	// longestScheduledRun bounds the faults of a seed that has a schedule, because each backup costs processor time.
+	// longestScheduledRun limits the total duration of the faults in a seed with scheduled backups, because each backup
+	// costs CPU time.
 	longestScheduledRun = 15 * time.Minute
 )
 
 type backupPlan struct{ inBucket, encrypted, continuous bool }
 
 // backupFlags returns the flags of serve for the plan's schedule. All servers share one location.
-func (c *machines) backupFlags() []string {
+func (c *virtualCluster) backupFlags() []string {
 	if c.plan.backups == nil {
 		return nil
 	}
@@ -41,11 +42,13 @@ func (c *machines) backupFlags() []string {
 	if c.plan.backups.inBucket {
 		location = bucketURL(backupsBucket) + "&unencrypted=yes" // a key can only be set once the cluster runs
 	}
-	// With the settings alone, a server's first backup would have the default period, and outlast the run.
+	// Pass the schedule as flags. With only the settings, a server's first backup would get the default retention
+	// period, and would not expire during the run.
 	return []string{"--backups", location, "--backup-every", backupEvery.String(), "--backup-keep", fmt.Sprint(backupsKept)}
 }
 
-// runSelf is a server's host.Host.RunSelf. The child shares the server's sockets, so it dies with the server.
+// runSelf implements host.Host.RunSelf for a virtual server. The child shares the server's sockets, so it dies with the
+// server.
 func runSelf(ctx context.Context, args []string) (output []byte, code int) {
 	var stdout, stderr strings.Builder
 	ctx = host.With(ctx, host.Host{Network: host.From(ctx).Network, SharesProcess: true})
@@ -53,7 +56,7 @@ func runSelf(ctx context.Context, args []string) (output []byte, code int) {
 	return []byte(stderr.String() + stdout.String()), code
 }
 
-func (c *machines) scheduleBackups() error {
+func (c *virtualCluster) scheduleBackups() error {
 	b := c.plan.backups
 	if b == nil {
 		return nil
@@ -61,16 +64,16 @@ func (c *machines) scheduleBackups() error {
 	c.logStep("backups are scheduled: %+v", *b)
 	first := c.members()[0]
 	err := inOrder(c.changeBackupKey,
-		c.command(first, "set", "backup-keep", fmt.Sprint(backupsKept)),
-		c.command(first, "set", "backup-every", backupEvery.String()))
+		c.commandStep(first, "set", "backup-keep", fmt.Sprint(backupsKept)),
+		c.commandStep(first, "set", "backup-every", backupEvery.String()))
 	if err != nil || !b.continuous {
 		return err
 	}
-	return c.command(first, "set", "backup-continuous", "on")()
+	return c.commandStep(first, "set", "backup-continuous", "on")()
 }
 
 // changeBackupKey sets a new backup-recipient, if the plan encrypts backups.
-func (c *machines) changeBackupKey() error {
+func (c *virtualCluster) changeBackupKey() error {
 	if !c.plan.backups.encrypted {
 		return nil
 	}
@@ -78,11 +81,11 @@ func (c *machines) changeBackupKey() error {
 	if err != nil {
 		return err
 	}
-	return c.command(c.members()[0], "set", "backup-recipient", recipient)()
+	return c.commandStep(c.members()[0], "set", "backup-recipient", recipient)()
 }
 
 // newBackupKey adds a secret key to identityFlags, and returns its public key.
-func (c *machines) newBackupKey() (recipient string, err error) {
+func (c *virtualCluster) newBackupKey() (recipient string, err error) {
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", notRunError{err}
@@ -95,11 +98,13 @@ func (c *machines) newBackupKey() (recipient string, err error) {
 	return identity.Recipient().String(), os.WriteFile(path, []byte(identity.String()+"\n"), 0o600)
 }
 
-// withKeys adds the operator's secret keys to a command that reads backups.
-func (c *machines) withKeys(args ...string) []string { return slices.Concat(args, c.identityFlags) }
+// withIdentityFlags adds the operator's secret keys to a command that reads backups.
+func (c *virtualCluster) withIdentityFlags(args ...string) []string {
+	return slices.Concat(args, c.identityFlags)
+}
 
-// createBackup takes a one-off backup, which the round may have encrypted.
-func (c *machines) createBackup(v *server, r *round) (path string, err error) {
+// createBackup takes a one-off backup, which is encrypted in half of the rounds.
+func (c *virtualCluster) createBackup(v *server, r *round) (path string, err error) {
 	dir, err := os.MkdirTemp(c.dir, "backup")
 	if err != nil {
 		return "", notRunError{err}
@@ -113,7 +118,7 @@ func (c *machines) createBackup(v *server, r *round) (path string, err error) {
 		}
 		args = append(args, "--recipient", recipient)
 	}
-	return path, c.command(v, args...)()
+	return path, c.commandStep(v, args...)()
 }
 
 // listedBackup is an entry of parleyd backup list.
@@ -126,8 +131,8 @@ type listedBackup struct {
 func (b listedBackup) owner() string { return b.Name[:strings.LastIndexByte(b.Name, '-')+1] }
 
 // awaitBackup returns a server's scheduled backups, newest first, as soon as the newest was started after a time.
-func (c *machines) awaitBackup(v *server, after time.Time) (own []listedBackup, err error) {
-	err = c.awaitResting(fmt.Sprint("a scheduled backup of ", v), func() error {
+func (c *virtualCluster) awaitBackup(v *server, after time.Time) (own []listedBackup, err error) {
+	err = c.awaitAtIdlePace(fmt.Sprint("a scheduled backup of ", v), func() error {
 		text, err := c.parleydAt(v, "", "backup", "list", "--json", "--data", v.dir)
 		var list struct{ Backups []listedBackup }
 		if err == nil {
@@ -154,7 +159,7 @@ func (c *machines) awaitBackup(v *server, after time.Time) (own []listedBackup, 
 
 // overdueBackups returns those of a server's backups, which are sorted newest first, that it should have pruned.
 func overdueBackups(own []listedBackup) (overdue []listedBackup) {
-	var age time.Duration // without the time during which the server took no backups
+	var age time.Duration // excludes the time during which the server took no backups
 	for i := 1; i < len(own); i++ {
 		age += min(own[i-1].Taken.Sub(own[i].Taken), backupEvery)
 		if i >= backupsKept && age >= backupsKept*backupEvery {
@@ -166,9 +171,9 @@ func overdueBackups(own []listedBackup) (overdue []listedBackup) {
 
 var goodBackup = regexp.MustCompile(`(?m)\.backup +good`)
 
-// checkSchedule requires that each member takes a backup after a time, prunes its older ones and calls the rest good.
-// It returns the newest backup of the last member.
-func (c *machines) checkSchedule(after time.Time) (newest listedBackup, err error) {
+// checkBackupSchedule requires that each member takes a backup after the given time, prunes its older backups and
+// reports the rest as good. It returns the newest backup of the last member.
+func (c *virtualCluster) checkBackupSchedule(after time.Time) (newest listedBackup, err error) {
 	for _, v := range c.members() {
 		own, err := c.awaitBackup(v, after)
 		if err != nil {
@@ -176,7 +181,7 @@ func (c *machines) checkSchedule(after time.Time) (newest listedBackup, err erro
 		}
 		newest = own[0]
 		var text string
-		err = c.awaitResting("the other servers' backups to finish", func() (err error) {
+		err = c.awaitAtIdlePace("the other servers' backups to finish", func() (err error) {
 			if text, err = c.operate(v, "", "backup", "schedule"); strings.Contains(text, "backup is unfinished") {
 				return errors.New(text)
 			}
@@ -192,27 +197,27 @@ func (c *machines) checkSchedule(after time.Time) (newest listedBackup, err erro
 	return newest, nil
 }
 
-// tendBackups rotates the key, tests a backup, exports it as a single file and deletes leftovers.
-func (c *machines) tendBackups(*round) (func() error, error) {
+// maintainBackups rotates the key, tests a backup, exports it as a single file and deletes leftovers.
+func (c *virtualCluster) maintainBackups(*round) (func() error, error) {
 	began := time.Now().Add(-time.Second) // names have whole seconds
 	if err := c.changeBackupKey(); err != nil {
 		return nil, err
 	}
-	newest, err := c.checkSchedule(began)
+	newest, err := c.checkBackupSchedule(began)
 	if err != nil {
 		return nil, err
 	}
 	v := c.members()[len(c.members())-1]
 	whole := filepath.Join(c.dir, newest.Name+".whole")
-	return nothingToEnd, inOrder(
-		func() error { return c.saveOutput(v, whole, c.withKeys("backup", "cat", newest.Name)) },
-		c.command(v, c.withKeys("backup", "verify", whole)...),
-		c.command(v, "backup", "delete", "--removed-servers", "--before-restore", "--unencrypted", "--yes",
+	return noCleanup, inOrder(
+		func() error { return c.saveOutput(v, whole, c.withIdentityFlags("backup", "cat", newest.Name)) },
+		c.commandStep(v, c.withIdentityFlags("backup", "verify", whole)...),
+		c.commandStep(v, "backup", "delete", "--removed-servers", "--before-restore", "--unencrypted", "--yes",
 			"--accept-loss"))
 }
 
 // saveOutput runs a command with its standard output redirected to a new file.
-func (c *machines) saveOutput(v *server, path string, args []string) error {
+func (c *virtualCluster) saveOutput(v *server, path string, args []string) error {
 	file, err := os.Create(path)
 	if err != nil {
 		return notRunError{err}
@@ -226,12 +231,12 @@ func (c *machines) saveOutput(v *server, path string, args []string) error {
 }
 
 // checkLastBackups requires that the schedule has survived all faults, and has kept as many backups as it should.
-func (c *machines) checkLastBackups() error {
+func (c *virtualCluster) checkLastBackups() error {
 	if c.plan.backups == nil {
 		return nil
 	}
-	after := c.faultsEnded.Add(backupEvery) // by then, each member has taken at least one other
-	newest, err := c.checkSchedule(after)
+	after := c.faultsEndedAt.Add(backupEvery) // by then, each member has taken another backup
+	newest, err := c.checkBackupSchedule(after)
 	if err != nil {
 		return err
 	}
@@ -244,19 +249,20 @@ func (c *machines) checkLastBackups() error {
 		return err
 	}
 	c.printStat("schedule", "every member has good backups; the newest is %s", newest.Path)
-	return c.command(v, c.withKeys("backup", "verify", own[0].Path)...)()
+	return c.commandStep(v, c.withIdentityFlags("backup", "verify", own[0].Path)...)()
 }
 
-// A fault can also keep a server from getting an attachment before it is erased. The server then reports the gap in its
-// continuous backup, and closes it with a full backup.
+// backupComplaint matches the backup errors that a fault can cause. That includes an attachment that was erased before
+// the server could fetch it, which the server reports and then covers with a full backup.
 var backupComplaint = regexp.MustCompile(`the backup has failed|cannot check (or prune )?the segments|` +
 	`cannot delete (an old backup|the attachments of old backups)|records that an attachment could not be copied`)
 
-// excusesBackup accepts a failed backup until shortly after the last fault. The status must still be clean after each.
-func (c *machines) excusesBackup(logged []byte) bool {
-	if c.plan.damagesBackups { // the oracle judges the backups
+// isExpectedBackupError reports whether a logged backup error is expected, which it is until shortly after the last
+// fault. The status must still be clean after each fault.
+func (c *virtualCluster) isExpectedBackupError(logged []byte) bool {
+	if c.plan.damagesBackups { // backup_oracle.go checks the backups instead
 		return strings.Contains(string(logged), "backup")
 	}
-	isCalm := !c.faultsEnded.IsZero() && time.Since(c.faultsEnded) > backupEvery
+	isCalm := !c.faultsEndedAt.IsZero() && time.Since(c.faultsEndedAt) > backupEvery
 	return c.plan.backups != nil && !isCalm && backupComplaint.Match(logged)
 }

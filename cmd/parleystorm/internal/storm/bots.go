@@ -18,11 +18,11 @@ import (
 	"parley/realnet/client"
 )
 
-// A bot in Socket Mode, and the check onceForBots. Package socketbot has the bot and the ledger.
+// This file runs a bot in Socket Mode, for the check onceForBots. Package socketbot has the bot and its ledger.
 //
-// The history has nothing of the bot, so the people must see nothing of it. That is why its commands come from a second
-// bot, the boss, which has the Go client: a person would be in #general. The two talk only to each other, in rooms that
-// no person names.
+// The recorded history doesn't include the bot, so the recorded users must not see its messages. Its commands therefore
+// come from a second bot, the "boss", which uses the Go client. A human account would be in #general. The two bots talk
+// only to each other, in rooms that no recorded user knows.
 
 const (
 	botName   = "robot"
@@ -33,31 +33,31 @@ const (
 	maxBossThinking  = 150 * time.Millisecond
 	maxChoreThinking = 200 * time.Millisecond
 
-	// longChatter is the most that the boss says at once.
+	// longChatter is the most messages that the boss sends at once.
 	longChatter = 40
 )
 
-// bots is the company of the bot and its boss.
+// bots is the client group that consists of the Socket Mode bot and the boss, which sends it commands.
 type bots struct {
-	c        *machines
+	c        *virtualCluster
 	bot      *socketbot.Bot // nil until join
 	boss     *person
 	approver *person // see clicks.go
 	token    string  // the bot's
 
-	places  map[int]messageKey // of the messages to the bot, by number. One worker at a time acts for the boss, and owns it
-	flooded bool               // the bot has had its long backlog
+	messageByNumber map[int]messageKey // the messages sent to the bot; used by one worker at a time
+	hasSentBacklog  bool               // the long backlog has been sent to the bot
 
 	working, watching sync.WaitGroup
 	workers           atomic.Int64 // goroutines in working
 	finishing, closed atomic.Bool
-	recovering        atomic.Bool  // a fault has ended, and the storm waits for the bot
-	chores            atomic.Int64 // that are done
+	recovering        atomic.Bool  // a fault has ended, and the test is waiting for the bot
+	choresDone        atomic.Int64 // number of finished chores
 }
 
-func (b *bots) join(c *machines) error {
+func (b *bots) join(c *virtualCluster) error {
 	b.c = c
-	b.places = map[int]messageKey{}
+	b.messageByNumber = map[int]messageKey{}
 	c.bots = b
 	token, err := b.createBot(botName)
 	if err == nil {
@@ -70,8 +70,8 @@ func (b *bots) join(c *machines) error {
 	b.bot = socketbot.Start(c.ctx, socketbot.Config{Token: token, Transport: c.transport(botName), Fail: b.fail,
 		Servers: func() []string { return *c.team.webhookURLs.Load() },
 		Count:   b.count, DiskIsFull: c.team.someDiskFull.Load})
-	b.watching.Go(b.watch)
-	b.startWorker(b.command)
+	b.watching.Go(b.tickLedger)
+	b.startWorker(b.sendCommands)
 	b.startWorker(b.doChores)
 	b.startWorker(b.approve)
 	return c.await("the bot to work", b.progress())
@@ -81,13 +81,14 @@ func (b *bots) createBot(name string) (token string, err error) {
 	return b.c.operate(b.c.members()[0], "", "bot", "create", name)
 }
 
-// keepBacklog makes every event due, including those from before the bot's first socket or during a long fault.
+// keepBacklog makes the servers deliver every event, including those from before the bot's first socket or during a
+// long fault.
 func (b *bots) keepBacklog() error {
 	_, err := b.c.operate(b.c.members()[0], "", "bot", "set", botName, "backlog", "all")
 	return err
 }
 
-// signInBoss also has it make the rooms.
+// signInBoss signs in the bot that sends the commands, and makes it create the rooms.
 func (b *bots) signInBoss() error {
 	token, err := b.createBot(bossName)
 	if err != nil {
@@ -126,7 +127,7 @@ func (b *bots) startWorker(work func()) {
 
 func (b *bots) count(what string) { b.c.team.count(b.c.team.succeeded, "bot-"+what) }
 
-// botOperations lists what count must have seen after many seeds.
+// botOperations lists the bot's operations that must each have occurred after many seeds.
 func botOperations() (list []string) {
 	for _, what := range append(
 		socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog",
@@ -137,7 +138,7 @@ func botOperations() (list []string) {
 	return list
 }
 
-// fail fails the storm, unless err is nil or the bots have left.
+// fail fails the test, unless err is nil or the bots are closed.
 func (b *bots) fail(err error) {
 	switch {
 	case err == nil || b.closed.Load():
@@ -148,56 +149,58 @@ func (b *bots) fail(err error) {
 	}
 }
 
-// serves says whether a client must get answers now.
-func (p *availabilityCheck) serves(name string) bool {
+// mustRespondTo reports whether the named client is currently guaranteed a timely response.
+func (p *availabilityCheck) mustRespondTo(name string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.maxLatency != 0 && p.exemptUser != name
 }
 
-// watch gives the ledger the time. The promise may still be off when a fault is over, and the bot is served then too.
-func (b *bots) watch() {
+// tickLedger advances the ledger's clock every second. The bot counts as served while responses are guaranteed, and also
+// after a fault has ended, when the guarantee may not apply again yet.
+func (b *bots) tickLedger() {
 	for !b.closed.Load() && b.boss.sleep(time.Second) {
-		served := b.c.team.availability.serves(botName) || b.recovering.Load() || b.finishing.Load()
+		served := b.c.team.availability.mustRespondTo(botName) || b.recovering.Load() || b.finishing.Load()
 		b.fail(b.bot.Note(func(l *socketbot.Ledger) error { return l.Tick(time.Now(), served) }))
 	}
 }
 
-// think returns false if it is time to finish.
+// think pauses for a random time. It returns false if the workload should finish.
 func (b *bots) think(random *rand.Rand, longest time.Duration) bool {
 	return !b.finishing.Load() && b.c.team.think(time.Duration(random.Int64N(int64(longest)))) && !b.finishing.Load()
 }
 
-// command is the boss's work. Once, while the bot is away, the room says so much that the feed holds its messages back.
-func (b *bots) command() {
+// sendCommands is the boss's workload. Once, while the bot is offline, it sends more room messages than the bot's feed
+// can queue.
+func (b *bots) sendCommands() {
 	for random := b.boss.random; b.think(random, maxBossThinking); {
 		switch n := random.IntN(100); {
-		case !b.flooded && b.c.team.availability.exempts(botName):
-			b.flooded = true
-			for range chat.RoomQueue/longChatter + 3 { // several pages beyond the feed
-				b.say(socketbot.Chatter, longChatter)
+		case !b.hasSentBacklog && b.c.team.availability.exempts(botName):
+			b.hasSentBacklog = true
+			for range chat.RoomQueue/longChatter + 3 { // several pages more than the feed queues
+				b.sendToBot(socketbot.Chatter, longChatter)
 			}
 			b.count("backlog")
 		case n < 35:
-			b.say(socketbot.Direct, 1)
+			b.sendToBot(socketbot.Direct, 1)
 		case n < 70:
-			b.say(socketbot.Mention, 1)
+			b.sendToBot(socketbot.Mention, 1)
 		case n < 78:
-			b.say(socketbot.Mention, 2+random.IntN(5))
+			b.sendToBot(socketbot.Mention, 2+random.IntN(5))
 		case n < 92:
-			b.say(socketbot.Chatter, 1)
+			b.sendToBot(socketbot.Chatter, 1)
 		case n < 97:
-			b.say(socketbot.Chatter, 1+random.IntN(longChatter))
+			b.sendToBot(socketbot.Chatter, 1+random.IntN(longChatter))
 		default:
 			b.bot.Reconnect()
 		}
 	}
 }
 
-// say has the boss send some messages at once, and waits until they are stored.
-func (b *bots) say(kind socketbot.Kind, count int) {
+// sendToBot makes the boss send count messages concurrently, and waits until they are stored.
+func (b *bots) sendToBot(kind socketbot.Kind, count int) {
 	var waits []func() replica.Reply
-	first := b.given() + 1
+	first := b.lastMessageNumber() + 1
 	for number := first; number < first+count; number++ {
 		b.note(func(l *socketbot.Ledger) { l.Give(kind) })
 		waits = append(waits, b.boss.start(client.Request{Command: messageToBot(kind, number)}))
@@ -208,7 +211,7 @@ func (b *bots) say(kind socketbot.Kind, count int) {
 			b.boss.failf("number %d is refused with %s", first+i, r.Code)
 			return
 		}
-		b.places[first+i] = messageKey{r.Result.Conversation, r.Result.Seq}
+		b.messageByNumber[first+i] = messageKey{r.Result.Conversation, r.Result.Seq}
 		b.note(func(l *socketbot.Ledger) { l.Stored(time.Now(), first+i) })
 	}
 }
@@ -223,7 +226,7 @@ func messageToBot(kind socketbot.Kind, number int) chat.Send {
 	return chat.Send{To: botsRoom, Body: fmt.Sprint("chatter ", number)}
 }
 
-// note is Bot.Note for what cannot fail.
+// note is like Bot.Note, for a ledger update that can't fail.
 func (b *bots) note(use func(*socketbot.Ledger)) {
 	_ = b.bot.Note(func(l *socketbot.Ledger) error {
 		use(l)
@@ -231,12 +234,12 @@ func (b *bots) note(use func(*socketbot.Ledger)) {
 	})
 }
 
-func (b *bots) given() (last int) {
+func (b *bots) lastMessageNumber() (last int) {
 	b.note(func(l *socketbot.Ledger) { last = l.Given() })
 	return last
 }
 
-func (b *bots) lacks(number int) error {
+func (b *bots) checkDeliveredUpTo(number int) error {
 	return b.bot.Note(func(l *socketbot.Ledger) error { return l.Lacks(number) })
 }
 
@@ -247,25 +250,26 @@ func (b *bots) doChores() {
 		var name string
 		name, err = workshop.DoChore()
 		b.count(name)
-		b.chores.Add(1)
+		b.choresDone.Add(1)
 	}
 	b.fail(err)
 }
 
-// progress demands a new message with all before it, the end of a chore, and a click.
+// progress returns a check that fails until the bot has received a new message and all earlier ones, finished a chore
+// and received a click.
 func (b *bots) progress() func() error {
-	next := b.given() + 1
-	chores := b.chores.Load()
+	next := b.lastMessageNumber() + 1
+	chores := b.choresDone.Load()
 	clicks := b.arrivedClicks()
 	return func() error {
 		if b.c.team.availability.exempts(botName) {
 			return nil
 		}
 		b.recovering.Store(true)
-		if err := b.lacks(next); err != nil {
+		if err := b.checkDeliveredUpTo(next); err != nil {
 			return fmt.Errorf("%s: %w", botName, err)
 		}
-		if b.chores.Load() == chores {
+		if b.choresDone.Load() == chores {
 			return fmt.Errorf("%s gets no answers from the Web API", botName)
 		}
 		if b.arrivedClicks() == clicks {
@@ -276,15 +280,16 @@ func (b *bots) progress() func() error {
 	}
 }
 
-// finish lets all acknowledgements settle, and then has the bot open a last socket, which must repeat none of them.
+// finish waits until all acknowledgements have taken effect, and then makes the bot open one more socket. No
+// acknowledged envelope may be redelivered on that socket.
 func (b *bots) finish() error {
 	b.finishing.Store(true)
 	if err := b.await("the bot and its boss to finish", b.unfinished); err != nil {
 		return err
 	}
 	lastClick := time.Now()
-	b.c.team.setPace(resting)
-	defer b.c.team.setPace(brisk)
+	b.c.team.setPace(idlePace)
+	defer b.c.team.setPace(activePace)
 	if err := b.await("a socket to last", func() error {
 		return b.bot.Note((*socketbot.Ledger).Unsettled)
 	}); err != nil {
@@ -292,8 +297,8 @@ func (b *bots) finish() error {
 	}
 	b.bot.Reconnect()
 	b.startWorker(func() {
-		b.say(socketbot.Chatter, longChatter)
-		b.say(socketbot.Direct, 1)
+		b.sendToBot(socketbot.Chatter, longChatter)
+		b.sendToBot(socketbot.Direct, 1)
 	})
 	if err := b.await("the last command", b.unfinished); err != nil {
 		return err
@@ -307,7 +312,7 @@ func (b *bots) unfinished() error {
 	if b.workers.Load() > 0 {
 		return errors.New("a call has no answer")
 	}
-	return b.lacks(b.given())
+	return b.checkDeliveredUpTo(b.lastMessageNumber())
 }
 
 func (b *bots) await(what string, obstacle func() error) error {
@@ -318,7 +323,8 @@ func (b *bots) await(what string, obstacle func() error) error {
 	return err
 }
 
-// compareAnswers has the boss read both conversations. Each answer must stand in the thread of its command.
+// compareAnswers makes the boss read both conversations. Each of the bot's replies must be in the thread of its
+// command.
 func (b *bots) compareAnswers() error {
 	var found []int
 	for _, with := range []string{botName, botsRoom} {
@@ -331,8 +337,8 @@ func (b *bots) compareAnswers() error {
 				continue
 			}
 			number := socketbot.NumberIn(m.Body)
-			if at := (messageKey{m.Conversation, m.ReplyTo}); at != b.places[number] {
-				return fmt.Errorf("number %d is answered in the thread of %v, want %v", number, at, b.places[number])
+			if at := (messageKey{m.Conversation, m.ReplyTo}); at != b.messageByNumber[number] {
+				return fmt.Errorf("number %d is answered in the thread of %v, want %v", number, at, b.messageByNumber[number])
 			}
 			found = append(found, number)
 		}
@@ -361,16 +367,16 @@ func (b *bots) close() {
 	}
 	for _, p := range []*person{b.boss, b.approver} {
 		if p != nil {
-			_ = p.client.Close() // it has no outbox file to fail on
+			_ = p.client.Close() // can't fail without an outbox file
 		}
 	}
 	b.working.Wait()
 	b.watching.Wait()
 }
 
-// leaveEnvelopes has the bot acknowledge only one of the two types of events: Hubot leaves out app_mention, and Bolt
-// for Python whatever no listener matches.
-func (c *machines) leaveEnvelopes(r *round) (func() error, error) {
+// skipEnvelopeAcks makes the bot acknowledge only one of the two event types. Real bots do that: Hubot ignores
+// app_mention, and Bolt for Python ignores events that no listener matches.
+func (c *virtualCluster) skipEnvelopeAcks(r *round) (func() error, error) {
 	event := []string{socketbot.MentionEvent, socketbot.MessageEvent}[r.random().IntN(2)]
 	c.logStep("  %s acknowledges no %s", botName, event)
 	var left atomic.Bool

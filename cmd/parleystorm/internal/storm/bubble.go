@@ -29,7 +29,7 @@ type VirtualOptions struct {
 	Command      string        // the command line that repeats the run, for the failure report
 }
 
-// FixedSeeds are those of a run without -seed. They are short, and have many kinds between them.
+// FixedSeeds are the seeds that run if -seed is not passed. They are short, and together cover many kinds of fault.
 var FixedSeeds = []uint64{1012, 1019, 3035}
 
 // Outcome is the result of one run in virtual time.
@@ -39,16 +39,16 @@ type Outcome struct {
 
 	storm       *storm
 	options     VirtualOptions
-	story       strings.Builder
+	stepLog     strings.Builder
 	watchdog    virtual.Watchdog
 	virtualTime time.Duration
 	realTime    time.Duration
 }
 
-// firstDate is when each storm begins. A bubble's clock begins in 2000.
+// firstDate is the virtual time at which each run begins. A synctest bubble's clock would otherwise start in 2000.
 var firstDate = time.Date(2027, 1, 4, 0, 0, 0, 0, time.UTC)
 
-// RunVirtual runs a storm in a bubble, and then has its history judged.
+// RunVirtual runs the chaos test in a synctest bubble, and then checks its history for linearizability.
 func RunVirtual(t *testing.T, seed uint64, p Plan, options VirtualOptions) *Outcome {
 	began := time.Now()
 	text, err := bounded.ReadFile(options.UnitFile, bounded.Journal)
@@ -73,11 +73,11 @@ func RunVirtual(t *testing.T, seed uint64, p Plan, options VirtualOptions) *Outc
 	if os.Getenv("GOGC") == "" {
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
-	forgetCrashes := o.noteCrashes()
-	o.runBubble(t, cmp.Or(p.begins, firstDate), func() {
-		o.storm = newStorm(context.Background(), Options{Seed: seed}, dir, io.MultiWriter(log, &o.story))
+	forgetCrashes := o.saveCrashOutput()
+	o.runBubble(t, cmp.Or(p.startTime, firstDate), func() {
+		o.storm = newStorm(context.Background(), Options{Seed: seed}, dir, io.MultiWriter(log, &o.stepLog))
 		o.Err = o.storm.runOn(p, unit, &o.watchdog)
-	}, p.length()+time.Hour)
+	}, p.totalDuration()+time.Hour)
 	forgetCrashes()
 	if o.Err == nil {
 		o.Err = o.storm.checkHistory(t.Context())
@@ -89,53 +89,55 @@ func RunVirtual(t *testing.T, seed uint64, p Plan, options VirtualOptions) *Outc
 	return o
 }
 
-// runBubble abandons the storm if it stops the clock, takes longer than limit, or leaves a goroutine behind.
+// runBubble runs storm in a synctest bubble. It aborts the process if the virtual clock gets stuck, the run takes
+// longer than limit, or a goroutine leaks.
 func (o *Outcome) runBubble(t *testing.T, begins time.Time, storm func(), limit time.Duration) {
 	defer o.watchClock()()
 	defer func() {
 		if deadlock := recover(); deadlock != nil {
 			leak := checkError{nothingLeaks, fmt.Errorf("after all servers have ended: %v", deadlock)}
-			o.abandon(errors.Join(o.Err, leak), virtual.Stacks())
+			o.abortProcess(errors.Join(o.Err, leak), virtual.Stacks())
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(begins))
 		go o.watchdog.Tick(t.Context())
 		overdue := time.AfterFunc(limit, func() {
-			o.abandon(fmt.Errorf("the storm itself still waits after %v", limit), virtual.Stacks())
+			o.abortProcess(fmt.Errorf("the storm itself still waits after %v", limit), virtual.Stacks())
 		})
 		storm()
 		o.virtualTime = time.Since(begins)
 		overdue.Stop()
-		time.Sleep(time.Hour) // the last timers of dead processes ring
+		time.Sleep(time.Hour) // let the remaining timers of dead processes fire
 	})
 }
 
-// runOn is the part inside the bubble. Its first failure leaves the stacks of all goroutines.
+// runOn is the part of a run that executes inside the synctest bubble. At the first failure, it saves the stacks of all
+// goroutines.
 func (s *storm) runOn(p Plan, unit virtual.Unit, watchdog *virtual.Watchdog) error {
 	cancel := s.fail
 	defer cancel(nil)
 	keepStacks := sync.OnceFunc(func() {
-		_ = os.WriteFile(filepath.Join(s.dir, stacksName), virtual.Stacks(), 0o600) // the failure matters more
+		_ = os.WriteFile(filepath.Join(s.dir, stacksName), virtual.Stacks(), 0o600) // best effort
 	})
 	s.fail = func(err error) {
 		keepStacks()
 		cancel(err)
 	}
-	c, err := newMachines(s, p, unit)
+	c, err := newVirtualCluster(s, p, unit)
 	if err != nil {
 		return notRunError{err}
 	}
 	c.watchdog = watchdog
 	run := p.script
 	if run == nil {
-		run = (*machines).run
+		run = (*virtualCluster).run
 	}
 	err = run(c)
 	if err != nil {
 		s.fail(err)
 	}
-	if first := context.Cause(s.ctx); !errors.Is(err, first) && first != nil { // err is then only its consequence
+	if first := context.Cause(s.ctx); !errors.Is(err, first) && first != nil { // err is only a consequence of first
 		err = errors.Join(first, err)
 	}
 	closed := c.close()
@@ -144,12 +146,12 @@ func (s *storm) runOn(p Plan, unit virtual.Unit, watchdog *virtual.Watchdog) err
 
 const stacksName = "stacks.txt"
 
-// noteCrashes has a panic leave its stacks with the logs. A server's panic ends the whole process, so the report
-// cannot come later.
-func (o *Outcome) noteCrashes() (stop func()) {
+// saveCrashOutput makes a panic write its stacks next to the logs. It also prints the directory in advance, because a
+// server's panic ends the whole test process before any report.
+func (o *Outcome) saveCrashOutput() (stop func()) {
 	path := filepath.Join(o.Dir, "crash.txt")
 	if file, err := os.Create(path); err == nil {
-		_ = debug.SetCrashOutput(file, debug.CrashOptions{}) // standard error gets them anyway
+		_ = debug.SetCrashOutput(file, debug.CrashOptions{}) // on error, the stacks still go to standard error
 		_ = file.Close()
 	}
 	fmt.Printf("%s runs in %s\n", o.options.Command, o.Dir)
@@ -162,18 +164,18 @@ func (o *Outcome) watchClock() (stop func()) {
 	go func() { // ends with ctx
 		if stacks := o.watchdog.Watch(ctx, o.options.StoppedAfter); stacks != nil {
 			const text = "the clock has stood still for %v. These goroutines are not durably blocked:\n\n%s"
-			o.abandon(fmt.Errorf(text, o.options.StoppedAfter, virtual.Awake(stacks)), stacks)
+			o.abortProcess(fmt.Errorf(text, o.options.StoppedAfter, virtual.Awake(stacks)), stacks)
 		}
 	}()
 	return stop
 }
 
-// abandon reports a storm that nothing can end, and ends the process.
-func (o *Outcome) abandon(why error, stacks []byte) {
+// abortProcess prints the failure report of a run that can't be stopped, and exits the process.
+func (o *Outcome) abortProcess(why error, stacks []byte) {
 	story, _ := bounded.ReadFile(filepath.Join(o.Dir, "storm.log"), bounded.Journal) // the report is useful without it
 	_ = os.WriteFile(filepath.Join(o.Dir, stacksName), stacks, 0o600)
 	fmt.Println(o.describeFailure(why, string(story)))
-	os.Exit(1) // like a failed test
+	os.Exit(1) // the exit code of a failed test
 }
 
 var stepLine = regexp.MustCompile(`(?m)^\d\d:\d\d:\d\d\.\d+ .*\n`)
@@ -184,7 +186,7 @@ func (o *Outcome) describeFailure(err error, story string) string {
 }
 
 // Story returns the run's steps and statistics.
-func (o *Outcome) Story() string { return o.story.String() }
+func (o *Outcome) Story() string { return o.stepLog.String() }
 
 // Summary returns one line for a run that passed, and otherwise the failure report.
 func (o *Outcome) Summary() string {

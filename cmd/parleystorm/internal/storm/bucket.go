@@ -29,29 +29,29 @@ import (
 	"parley/realnet/backup"
 )
 
-// The bucket of continuous backup: its faults, and the check of every deletion. It reads the object names that
-// docs/storage.md describes, and shares no code with the pruning that it checks.
+// This file injects faults into the bucket of continuous backup, and checks every deletion from it. It parses the
+// object names that docs/storage.md describes, and shares no code with the pruning that it checks.
 
 const pruningIsSafe = "pruning is safe"
 
-// backupBucket sees every request for backupsBucket in a plan with continuous backup.
+// backupBucket intercepts every request to backupsBucket in a plan with continuous backup.
 type backupBucket struct {
-	c       *machines
-	trouble atomic.Pointer[bucketTrouble] // nil: the bucket is healthy
-	shipped atomic.Uint64                 // the highest log index in any segment so far
+	c                *virtualCluster
+	activeFault      atomic.Pointer[activeBucketFault] // nil: the bucket is healthy
+	lastShippedIndex atomic.Uint64                     // the highest log index in any segment so far
 
-	mu          sync.Mutex // makes each request atomic, and guards the rest
-	identities  []age.Identity
-	indexes     map[string]uint64  // of the full backups, by name
-	preRollback map[logObject]bool // what the bucket had when the servers were rolled back
-	deletions   int                // of segments and attachments
+	mu                    sync.Mutex // makes each request atomic, and guards the rest
+	identities            []age.Identity
+	indexByBackup         map[string]uint64  // log index of each full backup
+	objectsBeforeRollback map[logObject]bool // what the bucket had when the servers were rolled back
+	deletions             int                // number of deleted segments and attachments
 }
 
-// bucketTrouble is how the bucket behaves during a fault.
-type bucketTrouble struct {
+// activeBucketFault is how the bucket behaves during a fault.
+type activeBucketFault struct {
 	mode  bucketMode
-	delay time.Duration // of each request to a slow bucket
-	over  chan struct{}
+	delay time.Duration // added to each request to a slow bucket
+	ended chan struct{}
 }
 
 type bucketMode string
@@ -68,45 +68,45 @@ func drawBucketMode(random *rand.Rand) bucketMode {
 	return oneOf(random, bucketRejects, bucketHangs, bucketIsSlow, bucketHidesSuccess)
 }
 
-// beginTrouble starts a fault, which lasts until endTrouble.
-func (b *backupBucket) beginTrouble(mode bucketMode, random *rand.Rand) {
-	t := &bucketTrouble{mode: mode, over: make(chan struct{})}
+// beginFault starts a fault, which lasts until endFault.
+func (b *backupBucket) beginFault(mode bucketMode, random *rand.Rand) {
+	t := &activeBucketFault{mode: mode, ended: make(chan struct{})}
 	text := string(mode)
 	if mode == bucketIsSlow {
 		t.delay = between(random, 200*time.Millisecond, 10*time.Second)
 		text += fmt.Sprint(": a request takes ", t.delay)
 	}
 	b.c.logStep("  the bucket %s", text)
-	b.trouble.Store(t)
+	b.activeFault.Store(t)
 }
 
-func (b *backupBucket) endTrouble() {
-	if t := b.trouble.Swap(nil); t != nil {
-		close(t.over)
+func (b *backupBucket) endFault() {
+	if t := b.activeFault.Swap(nil); t != nil {
+		close(t.ended)
 	}
 }
 
-// intercept needs requests whose body is already in memory. A request that was delayed takes effect even if its client
-// has given up or died.
+// intercept adds the current fault to the S3 handler. Request bodies must already be in memory. A delayed request takes
+// effect even if its client has given up or died.
 func (b *backupBucket) intercept(s3 http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/"+backupsBucket) {
 			s3.ServeHTTP(w, r)
 			return
 		}
-		t := cmp.Or(b.trouble.Load(), &bucketTrouble{})
+		t := cmp.Or(b.activeFault.Load(), &activeBucketFault{})
 		switch t.mode {
 		case bucketHangs:
-			<-t.over
+			<-t.ended
 		case bucketIsSlow:
 			select {
 			case <-time.After(t.delay):
-			case <-t.over:
+			case <-t.ended:
 			}
 		}
 		response := httptest.NewRecorder()
 		if t.mode != bucketRejects {
-			b.perform(s3, response, r)
+			b.serveAndCheck(s3, response, r)
 		}
 		isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 		if t.mode == bucketRejects || (t.mode == bucketHidesSuccess && !isRead) {
@@ -119,7 +119,7 @@ func (b *backupBucket) intercept(s3 http.Handler) http.HandlerFunc {
 	}
 }
 
-func (b *backupBucket) perform(s3 http.Handler, w *httptest.ResponseRecorder, r *http.Request) {
+func (b *backupBucket) serveAndCheck(s3 http.Handler, w *httptest.ResponseRecorder, r *http.Request) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	o, isLog := parseLogObject(strings.TrimPrefix(r.URL.Path, "/"+backupsBucket+"/"+bucketPrefix))
@@ -132,7 +132,7 @@ func (b *backupBucket) perform(s3 http.Handler, w *httptest.ResponseRecorder, r 
 	s3.ServeHTTP(w, r)
 	isStored := r.Method == http.MethodPut && w.Code == http.StatusOK
 	if isLog && o.isSegment() && isStored {
-		b.shipped.Store(max(b.shipped.Load(), o.last))
+		b.lastShippedIndex.Store(max(b.lastShippedIndex.Load(), o.last))
 	}
 }
 
@@ -172,9 +172,9 @@ func parseLogObject(name string) (o logObject, ok bool) {
 
 // fullBackup is a retained backup, with the segments of its server that continue it without a gap.
 type fullBackup struct {
-	name, owner string
-	index, end  uint64      // end is the last log index in segments, or else index
-	objects     []logObject // the segments and attachments that the points up to end need
+	name, owner     string
+	index, endIndex uint64      // end is the last log index in segments, or else index
+	objects         []logObject // the segments and attachments that the points up to end need
 }
 
 // bucketListing is the contents of the bucket at one instant.
@@ -190,7 +190,7 @@ func (b *backupBucket) checkDeletion(o logObject) error {
 	for _, f := range l.backups {
 		if slices.Contains(f.objects, o) {
 			return fmt.Errorf("%s is deleted, but %s is retained and needs it for the entries from %d to %d",
-				o.name, f.name, f.index+1, f.end)
+				o.name, f.name, f.index+1, f.endIndex)
 		}
 	}
 	return err
@@ -221,11 +221,11 @@ func (b *backupBucket) listLocked() (l bucketListing, err error) {
 			if err != nil {
 				return l, fmt.Errorf("read %s: %w", name, err)
 			}
-			f := fullBackup{name: name, owner: parts[1], index: index, end: index}
+			f := fullBackup{name: name, owner: parts[1], index: index, endIndex: index}
 			// A backup that is kept for an abandoned branch must not stop the pruning of the live one.
 			isLeftover := strings.HasSuffix(name, ".before-rollback.backup")
-			f.follow(slices.DeleteFunc(slices.Clone(l.objects), func(o logObject) bool {
-				return o.owner != f.owner || (isLeftover && !b.preRollback[o])
+			f.addContinuingSegments(slices.DeleteFunc(slices.Clone(l.objects), func(o logObject) bool {
+				return o.owner != f.owner || (isLeftover && !b.objectsBeforeRollback[o])
 			}))
 			l.backups = append(l.backups, f)
 		}
@@ -233,38 +233,39 @@ func (b *backupBucket) listLocked() (l bucketListing, err error) {
 	return l, nil
 }
 
-// follow sets the backup's end and objects, given its server's objects in log order.
-func (f *fullBackup) follow(objects []logObject) {
+// addContinuingSegments sets the backup's end and objects, given its server's objects in log order.
+func (f *fullBackup) addContinuingSegments(objects []logObject) {
 	isReached := map[string]bool{}
 	for _, o := range objects {
 		isNext := (o.first <= f.index+1 && f.index < o.last) || isReached[o.from]
 		if o.isSegment() && isNext {
 			isReached[o.to] = true
 			f.objects = append(f.objects, o)
-			f.end = max(f.end, o.last)
+			f.endIndex = max(f.endIndex, o.last)
 		}
 	}
 	for _, o := range objects {
-		if !o.isSegment() && f.index < o.first && o.first <= f.end {
+		if !o.isSegment() && f.index < o.first && o.first <= f.endIndex {
 			f.objects = append(f.objects, o)
 		}
 	}
 }
 
-// noteRollback is called when the branch that a rollback will abandon is complete.
-func (b *backupBucket) noteRollback() error {
+// recordRollback records the bucket's contents before a rollback. Call it once the branch to be abandoned is fully
+// uploaded.
+func (b *backupBucket) recordRollback() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l, err := b.listLocked()
-	b.preRollback = map[logObject]bool{}
+	b.objectsBeforeRollback = map[logObject]bool{}
 	for _, o := range l.objects {
-		b.preRollback[o] = true
+		b.objectsBeforeRollback[o] = true
 	}
 	return err
 }
 
 func (b *backupBucket) indexOf(name string) (uint64, error) {
-	if index, isKnown := b.indexes[name]; isKnown {
+	if index, isKnown := b.indexByBackup[name]; isKnown {
 		return index, nil
 	}
 	content, err := b.read(name)
@@ -277,7 +278,7 @@ func (b *backupBucket) indexOf(name string) (uint64, error) {
 	}
 	head, err := backup.PeekHead(plain)
 	if err == nil {
-		b.indexes[name] = head.Index
+		b.indexByBackup[name] = head.Index
 	}
 	return head.Index, err
 }

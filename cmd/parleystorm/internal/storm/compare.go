@@ -27,7 +27,7 @@ type storeContents struct {
 func (s *storm) compareRows() error {
 	var stores []storeContents
 	err := s.await("the servers to stop at the same entry", func() error {
-		if err := s.sameLogs(); err != nil {
+		if err := s.checkLogsEqual(); err != nil {
 			return err
 		}
 		restart, err := s.stopServers(syscall.SIGKILL, s.members()...)
@@ -58,8 +58,8 @@ func (s *storm) compareRows() error {
 	return nil
 }
 
-// sameLogs returns nil if all members have stored and applied the same log.
-func (s *storm) sameLogs() error {
+// checkLogsEqual returns an error unless all members have stored and applied the same log.
+func (s *storm) checkLogsEqual() error {
 	statuses, err := s.statuses()
 	for _, status := range statuses {
 		if want := statuses[0].GetLast(); status.GetLast() != want || status.GetDurable() != want {

@@ -30,25 +30,25 @@ const degradedFault = "degraded"
 // degradedRun keeps a whole cluster under lasting conditions and requires progress meanwhile. It has a cluster of its
 // own, because the conditions may apply from the first start and the usual workload does not fit a thin link.
 type degradedRun struct {
-	*machines
-	conditions
+	*virtualCluster
+	degradedConditions
 	random *rand.Rand
 	probes []*probe
 
-	lead       *server     // at the last check; nil if there was no leader
-	isSlow     atomic.Bool // disks and links are degraded
-	slowSince  time.Time
-	isFull     atomic.Bool            // all disks
-	broken     map[[2]endpointID]bool // directions between parties
-	reroutedBy time.Time              // when a server behind a broken link must serve again
-	mendDisks  []func() bool
-	catchUp    *catchUp // nil if no server is catching up
+	lastLeader      *server     // the leader at the last check; nil if there was none
+	isSlow          atomic.Bool // disks and links are degraded
+	slowSince       time.Time
+	areDisksFull    atomic.Bool            // all disks
+	brokenLinks     map[[2]endpointID]bool // keyed by source and destination
+	reroutedBy      time.Time              // when a server behind a broken link must serve again
+	diskFaultEnders []func() bool
+	catchUp         *snapshotCatchUp // nil if no server is catching up
 }
 
-func degradedPlan(k conditions) Plan {
-	script := func(c *machines) error {
-		d := &degradedRun{machines: c, conditions: k, random: rand.New(rand.NewPCG(k.pick, 0)),
-			broken: map[[2]endpointID]bool{}}
+func degradedPlan(k degradedConditions) Plan {
+	script := func(c *virtualCluster) error {
+		d := &degradedRun{virtualCluster: c, degradedConditions: k, random: rand.New(rand.NewPCG(k.choiceSeed, 0)),
+			brokenLinks: map[[2]endpointID]bool{}}
 		err := d.run()
 		if errors.As(err, new(*waitError)) {
 			return checkError{slowIsNotDown, err}
@@ -56,24 +56,24 @@ func degradedPlan(k conditions) Plan {
 		return err
 	}
 	p := Plan{linkDelay: healthyDelay, syncTime: healthyDelay, purgeAfter: 10 * time.Second,
-		script: script, scriptLasts: night}
+		script: script, scriptDuration: longestFault}
 	if k.incident == disksFull {
-		p.ballast = 64 << 20 // the default
+		p.ballastBytes = 64 << 20 // the default
 	}
 	return p
 }
 
 func (d *degradedRun) run() error {
-	d.poll = time.Second
-	d.Patience = backWithin + d.timeToStart() + d.timeToAdapt()
+	d.pollInterval = time.Second
+	d.Patience = recoverWithin + d.timeToStart() + d.timeToAdapt()
 	d.logStep("degraded %s, with %s", d.onset, d.incident)
 	if d.onset == atFirstStart {
 		d.degrade()
 	}
-	if err := d.bootstrap(initOpen); err != nil {
+	if err := d.bootstrap(openInitArgs); err != nil {
 		return err
 	}
-	for len(d.servers) < len(d.syncs) {
+	for len(d.servers) < len(d.syncTimes) {
 		if err := d.join(d.servers[0], nil); err != nil {
 			return err
 		}
@@ -81,13 +81,13 @@ func (d *degradedRun) run() error {
 	if err := d.awaitMembers(); err != nil {
 		return err
 	}
-	d.gatherTeam(nil)
+	d.createTeam(nil)
 	err := d.withRecorder(func(recorder *recording.Recorder) error {
 		d.team.recorder = recorder
 		d.team.record = recorder.Observe
-		d.shape()
+		d.shapeNetwork()
 		for _, step := range []func() error{
-			d.startProbes, d.endure, d.checkVerdict, d.heal, d.requireFastFailover, d.heal, d.finish,
+			d.startProbes, d.injectAndRequireSteady, d.checkVerdict, d.heal, d.requireFastFailover, d.heal, d.finish,
 		} {
 			if err := step(); err != nil {
 				return err
@@ -103,11 +103,11 @@ func (d *degradedRun) run() error {
 	return d.compareRows()
 }
 
-// endure injects the conditions and the incident, and requires a steady cluster after each change.
-func (d *degradedRun) endure() (err error) {
+// injectAndRequireSteady injects the conditions and the incident, and requires a steady cluster after each change.
+func (d *degradedRun) injectAndRequireSteady() (err error) {
 	var lagging *server
-	if d.lead, err = d.leader(); err == nil && d.incident == needsSnapshot {
-		lagging, err = d.leaveBehind()
+	if d.lastLeader, err = d.leader(); err == nil && d.incident == needsSnapshot {
+		lagging, err = d.makeFollowerLag()
 	}
 	if err != nil {
 		return err
@@ -126,10 +126,10 @@ func (d *degradedRun) endure() (err error) {
 	if d.incident == allRestart || d.incident == disksFull { // a failed write reopens the store
 		adaptWithin += d.timeToStart()
 	}
-	if d.incident == disksFull && slices.ContainsFunc(d.members(), func(v *server) bool { return !d.runs(v) }) {
+	if d.incident == disksFull && slices.ContainsFunc(d.members(), func(v *server) bool { return !d.isRunning(v) }) {
 		adaptWithin += waitForSilentPeer // a server that reopens its store counts as starting
 	}
-	if err := d.requireSteady(adaptWithin); err != nil || (!d.dnsDown && !d.cutClients) {
+	if err := d.requireSteady(adaptWithin); err != nil || (!d.dnsDown && !d.cutsClientsFromLeader) {
 		return err
 	}
 	if d.dnsDown {
@@ -138,17 +138,18 @@ func (d *degradedRun) endure() (err error) {
 		d.net.BreakHindered()
 	}
 	adaptWithin = d.timeToAdapt()
-	if d.cutClients {
-		clear(d.broken) // the envelope has one broken link
-		d.logStep("the only broken link is between clients and %v", d.lead)
-		d.breakLink(clients, d.lead.endpointID())
-		// A feed stays on a link that still delivers until a keepalive fails, and may then try a silent server first.
-		stillDelivers := !d.broken[[2]endpointID{d.lead.endpointID(), clients}]
+	if d.cutsClientsFromLeader {
+		clear(d.brokenLinks) // the guarantees cover only one broken link
+		d.logStep("the only broken link is between clients and %v", d.lastLeader)
+		d.breakLink(clients, d.lastLeader.endpointID())
+		// A feed stays on a link that is broken in only one direction until a keepalive fails. It may then try an
+		// unresponsive server first.
+		stillDelivers := !d.brokenLinks[[2]endpointID{d.lastLeader.endpointID(), clients}]
 		if stillDelivers && (d.incident == leaderSilent || d.incident == followerLost) {
 			adaptWithin += answerWithin
 		}
 	}
-	d.shape()
+	d.shapeNetwork()
 	return d.requireSteady(adaptWithin)
 }
 
@@ -156,24 +157,24 @@ func (d *degradedRun) degrade() {
 	if d.isSlow.Swap(true) {
 		return
 	}
-	d.logStep("%v", d.conditions)
+	d.logStep("%v", d.degradedConditions)
 	d.slowSince = time.Now()
-	d.onPlaced = func(m *machine) {
-		d.mendDisks = append(d.mendDisks, m.troubleDisk(&diskTrouble{syncTime: d.syncs[m.server.id-1]}))
+	d.onNewMachine = func(m *machine) {
+		d.diskFaultEnders = append(d.diskFaultEnders, m.beginDiskFault(&diskFault{extraSyncTime: d.syncTimes[m.server.id-1]}))
 	}
-	for _, m := range d.byServer {
-		d.onPlaced(m)
+	for _, m := range d.machineByServer {
+		d.onNewMachine(m)
 	}
-	d.shape()
+	d.shapeNetwork()
 }
 
-// shape applies the conditions and broken links to the network, and tells the webhook sender which
+// shapeNetwork applies the conditions and broken links to the network, and tells the webhook sender which
 // servers it can reach.
-func (d *degradedRun) shape() {
-	broken := maps.Clone(d.broken)
+func (d *degradedRun) shapeNetwork() {
+	broken := maps.Clone(d.brokenLinks)
 	isSlow := d.isSlow.Load()
 	d.net.Shape(func(from, to *virtual.Machine) virtual.Link {
-		switch a, b := d.partyOf(from), d.partyOf(to); {
+		switch a, b := d.endpointOf(from), d.endpointOf(to); {
 		case broken[[2]endpointID{a, b}] && broken[[2]endpointID{b, a}]:
 			return virtual.Link{State: virtual.Dropping}
 		case broken[[2]endpointID{a, b}]:
@@ -185,8 +186,9 @@ func (d *degradedRun) shape() {
 	})
 	var webs []string
 	for _, v := range d.members() {
-		if d.runs(v) && !broken[[2]endpointID{clients, v.endpointID()}] && !broken[[2]endpointID{v.endpointID(), clients}] {
-			webs = append(webs, v.web)
+		if d.isRunning(v) && !broken[[2]endpointID{clients, v.endpointID()}] &&
+			!broken[[2]endpointID{v.endpointID(), clients}] {
+			webs = append(webs, v.webURL)
 		}
 	}
 	if d.team != nil {
@@ -197,17 +199,18 @@ func (d *degradedRun) shape() {
 // breakLink breaks one direction or both.
 func (d *degradedRun) breakLink(a, b endpointID) {
 	directions := d.random.IntN(3)
-	d.broken[[2]endpointID{a, b}] = directions != 0
-	d.broken[[2]endpointID{b, a}] = directions != 1
+	d.brokenLinks[[2]endpointID{a, b}] = directions != 0
+	d.brokenLinks[[2]endpointID{b, a}] = directions != 1
 	d.logStep("  outgoing is broken: %t; incoming: %t", directions != 0, directions != 1)
 }
 
-// setDNSDown spares the browser and the webhook sender, whose lookups Parley does not control.
+// setDNSDown makes DNS fail or work for the servers and the Go clients. It spares the browser and the webhook sender,
+// whose lookups Parley does not control.
 func (d *degradedRun) setDNSDown(down bool) {
 	if down {
 		d.logStep("DNS is down")
 	}
-	for _, m := range d.byServer {
+	for _, m := range d.machineByServer {
 		m.SetDNSDown(down)
 	}
 	for _, name := range names {
@@ -215,25 +218,26 @@ func (d *degradedRun) setDNSDown(down bool) {
 	}
 }
 
-func (d *degradedRun) follower() *server {
-	return oneOf(d.random, slices.DeleteFunc(d.members(), func(v *server) bool { return v == d.lead || !d.runs(v) })...)
+func (d *degradedRun) randomFollower() *server {
+	return oneOf(d.random, slices.DeleteFunc(d.members(),
+		func(v *server) bool { return v == d.lastLeader || !d.isRunning(v) })...)
 }
 
 func (d *degradedRun) causeIncident(lagging *server) error {
-	d.logStep("%s while %v leads", d.incident, d.lead)
+	d.logStep("%s while %v leads", d.incident, d.lastLeader)
 	switch d.incident {
 	case allRestart:
 		restart, err := d.stopServers(syscall.SIGKILL, d.members()...)
 		return errors.Join(err, restart())
 	case linkBreaks:
-		other := d.follower()
+		other := d.randomFollower()
 		d.logStep("  the link to %v", other)
-		d.breakLink(d.lead.endpointID(), other.endpointID())
+		d.breakLink(d.lastLeader.endpointID(), other.endpointID())
 		d.reroutedBy = time.Now().Add(d.timeToAdapt() + d.timeToReroute())
-		d.shape()
+		d.shapeNetwork()
 	case needsSnapshot:
-		m := d.byServer[lagging]
-		d.catchUp = &catchUp{machine: m, began: time.Now(), received: m.Received()}
+		m := d.machineByServer[lagging]
+		d.catchUp = &snapshotCatchUp{machine: m, began: time.Now(), bytesReceivedAtStart: m.Received()}
 		return d.start(lagging)
 	case disksFull:
 		return d.fillDisks()
@@ -246,24 +250,24 @@ func (d *degradedRun) causeIncident(lagging *server) error {
 // fillDisks fills all disks. In half of the runs, one follower fills up first and misses some commits, and then the
 // largest possible minority of the other servers dies, including the leader.
 func (d *degradedRun) fillDisks() (err error) {
-	d.isFull.Store(true)
+	d.areDisksFull.Store(true)
 	d.team.someDiskFull.Store(true)
 	free := oneOf[int64](d.random, 0, 8<<20, 40<<20)
 	d.logStep("  %d MiB are left", free>>20)
 	rest := d.members()
 	var victims []*server
 	if d.random.IntN(2) == 0 {
-		first := d.follower()
+		first := d.randomFollower()
 		d.logStep("  %v fills up first", first)
-		d.fill(d.byServer[first], free)
+		d.setFreeSpace(d.machineByServer[first], free)
 		err = d.pause(answerWithin + 2*d.timeToRespond())
-		others := slices.DeleteFunc(rest, func(v *server) bool { return v == first || v == d.lead })
-		rest = append([]*server{d.lead}, others...)
+		others := slices.DeleteFunc(rest, func(v *server) bool { return v == first || v == d.lastLeader })
+		rest = append([]*server{d.lastLeader}, others...)
 		victims = rest[:len(d.servers)/2]
 	}
 	d.team.majorityDiskFull.Store(true)
 	for _, v := range rest {
-		d.fill(d.byServer[v], free)
+		d.setFreeSpace(d.machineByServer[v], free)
 	}
 	for _, v := range victims {
 		err = errors.Join(err, d.takeDown(v, false))
@@ -271,15 +275,15 @@ func (d *degradedRun) fillDisks() (err error) {
 	return err
 }
 
-// fill leaves that many bytes free. It adds the ballast's space when the server deletes that file, which
-// is not on the platter.
-func (d *degradedRun) fill(m *machine, free int64) {
+// setFreeSpace fills a server's disk until only free bytes remain. When the server deletes its ballast file, which is
+// not on the simulated disk, fill adds that space.
+func (d *degradedRun) setFreeSpace(m *machine, free int64) {
 	m.diskWasBad.Store(true)
 	m.disk.SetFree(free)
 	d.team.done.Go(func() {
-		for d.team.people[0].sleep(healthyFailover) && d.isFull.Load() {
+		for d.team.people[0].sleep(healthyFailover) && d.areDisksFull.Load() {
 			if _, err := os.Stat(filepath.Join(m.server.dir, "ballast")); err != nil {
-				m.disk.SetFree(free + d.plan.ballast)
+				m.disk.SetFree(free + d.plan.ballastBytes)
 				return
 			}
 		}
@@ -288,9 +292,9 @@ func (d *degradedRun) fill(m *machine, free int64) {
 
 func (d *degradedRun) loseMinority() (err error) {
 	for i := range len(d.servers) / 2 {
-		victim := d.lead
+		victim := d.lastLeader
 		if i > 0 || d.incident == followerLost {
-			victim = d.follower()
+			victim = d.randomFollower()
 		}
 		err = errors.Join(err, d.takeDown(victim, d.incident != leaderKilled))
 	}
@@ -299,21 +303,21 @@ func (d *degradedRun) loseMinority() (err error) {
 
 // takeDown stops a server until heal is called.
 func (d *degradedRun) takeDown(v *server, losesPower bool) error {
-	defer d.shape()
+	defer d.shapeNetwork()
 	d.logStep("  %v goes down", v)
 	if !losesPower {
-		return d.end(syscall.SIGKILL, v)
+		return d.signalAndWait(syscall.SIGKILL, v)
 	}
-	err := d.strike([]*server{v}, func(m *machine) { m.cutPower(d.random) })
+	err := d.killSimultaneously([]*server{v}, func(m *machine) { m.cutPower(d.random) })
 	return errors.Join(err, d.stopServices([]*server{v}))
 }
 
 // bulkSize is how many bytes of messages a lagging server misses.
 const bulkSize = 2 << 20
 
-// leaveBehind kills a follower, and writes until the other servers have compacted the entries that it needs.
-func (d *degradedRun) leaveBehind() (*server, error) {
-	lagging := d.follower()
+// makeFollowerLag kills a follower, and writes until the other servers have compacted the entries that it needs.
+func (d *degradedRun) makeFollowerLag() (*server, error) {
+	lagging := d.randomFollower()
 	if err := d.takeDown(lagging, false); err != nil {
 		return nil, err
 	}
@@ -324,7 +328,7 @@ func (d *degradedRun) leaveBehind() (*server, error) {
 			return nil, err
 		}
 	}
-	// purging it compacts the log
+	// Delete a message, because purging it compacts the log.
 	erase := chat.Unsend{In: chat.Where{ID: last.Result.Conversation}, Seq: last.Result.Seq}
 	if err := d.awaitCall("a deletion", func() { p.do(erase) }); err != nil {
 		return nil, err
@@ -359,21 +363,21 @@ func (p *person) sendBulk() (last replica.Reply) {
 
 func (d *degradedRun) heal() (err error) {
 	d.logStep("all faults end")
-	for _, mend := range d.mendDisks {
+	for _, mend := range d.diskFaultEnders {
 		mend()
 	}
-	d.mendDisks = nil
+	d.diskFaultEnders = nil
 	d.isSlow.Store(false)
-	d.isFull.Store(false)
-	d.Patience = backWithin
-	clear(d.broken)
+	d.areDisksFull.Store(false)
+	d.Patience = recoverWithin
+	clear(d.brokenLinks)
 	d.setDNSDown(false)
-	for _, m := range d.byServer {
+	for _, m := range d.machineByServer {
 		m.disk.SetFree(platter.Capacity)
 		m.SetDisconnected(false)
 		err = errors.Join(err, m.start())
 	}
-	d.shape()
+	d.shapeNetwork()
 	return err
 }
 
@@ -384,7 +388,7 @@ func (d *degradedRun) finish() error {
 	err := d.forEachUser("the final read", func(p *person) {
 		p.stopWriting()
 		p.readEverything()
-		p.checkPosts(p.generalAfter(0))
+		p.checkPosts(p.generalMessagesAfter(0))
 	})
 	if err != nil {
 		return err

@@ -20,25 +20,26 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// The procedures of docs/operating/recovery.md that take the whole cluster back to an earlier state.
+// This file runs the procedures in docs/operating/recovery.md that take the whole cluster back to an earlier state.
 //
-// The linearizability checker cannot explain a history that loses acknowledged writes. The team is therefore cut off
-// just before the state is saved, with its commands in flight. It must find everything again afterwards, so its history
-// and all its ledgers continue across the disaster. Only a correspondence writes what the disaster loses.
+// The linearizability checker can't explain a history that loses acknowledged writes. The recorded users (the team) are
+// therefore cut off just before the state is saved, with their commands in flight. They must find all their data
+// afterwards, so their history and ledgers continue across the disaster. Only an unrecorded directMessageStream sends
+// the messages that the disaster loses.
 
-// disaster is one round of that kind.
+// disaster is one round that takes the cluster back to an earlier state.
 type disaster struct {
-	*machines
+	*virtualCluster
 	*round
-	x       *correspondence
-	pending []letter  // in the writer's outbox while no server runs
-	size    int       // members before the disaster
-	old     []*server // that belong to the former cluster
+	stream          *directMessageStream
+	pendingMessages []trackedMessage // messages left in the writer's outbox while no server runs
+	clusterSize     int              // number of members before the disaster
+	oldServers      []*server        // the servers of the former cluster
 }
 
-func (c *machines) prepareDisaster(r *round) (d *disaster, err error) {
-	d = &disaster{machines: c, round: r, size: len(c.members())}
-	if d.x, err = c.startCorrespondence(r.victim); err != nil {
+func (c *virtualCluster) prepareDisaster(r *round) (d *disaster, err error) {
+	d = &disaster{virtualCluster: c, round: r, clusterSize: len(c.members())}
+	if d.stream, err = c.startDirectMessageStream(r.victim); err != nil {
 		return nil, err
 	}
 	c.team.gate.close()
@@ -52,7 +53,7 @@ func (d *disaster) cutOffTeam(isolated ...*server) {
 		spared = append(spared, d.device(s3Name).Machine)
 	}
 	isCut := func(m *virtual.Machine) bool {
-		p := d.partyOf(m)
+		p := d.endpointOf(m)
 		isIsolated := slices.ContainsFunc(isolated, func(v *server) bool { return v.endpointID() == p })
 		return isIsolated || (p == clients && !slices.Contains(spared, m))
 	}
@@ -62,35 +63,35 @@ func (d *disaster) cutOffTeam(isolated ...*server) {
 	d.net.BreakHindered()
 }
 
-// loseAllBut kills the other servers, and lets the operator stop the one that is left.
+// loseAllBut kills all servers except survivor, and then stops survivor gracefully, as an operator would.
 func (d *disaster) loseAllBut(survivor *server) error {
 	d.victim = survivor
-	d.old = slices.DeleteFunc(d.members(), func(v *server) bool { return v == survivor })
-	for _, v := range d.old {
-		v.leaving = true
+	d.oldServers = slices.DeleteFunc(d.members(), func(v *server) bool { return v == survivor })
+	for _, v := range d.oldServers {
+		v.isRemoved = true
 	}
 	for _, v := range d.servers {
-		if v.leaving {
-			d.net.Unalias(domain, d.byServer[v].Machine)
+		if v.isRemoved {
+			d.net.Unalias(domain, d.machineByServer[v].Machine)
 		}
 	}
 	return inOrder(
-		func() error { return d.end(syscall.SIGKILL, d.old...) },
+		func() error { return d.signalAndWait(syscall.SIGKILL, d.oldServers...) },
 		func() error { return d.pause(time.Second) }, // a leader appends entries that it cannot commit
-		func() error { return d.end(syscall.SIGTERM, survivor) },
+		func() error { return d.signalAndWait(syscall.SIGTERM, survivor) },
 		d.beginOutage)
 }
 
-// beginOutage is for the moment at which no server runs.
+// beginOutage heals the network and queues messages in a client's outbox. Call it once all servers are down.
 func (d *disaster) beginOutage() error {
 	d.net.Shape(nil)
-	d.pending = d.x.writeWhileDown()
+	d.pendingMessages = d.stream.writeWhileDown()
 	return d.pause(time.Second)
 }
 
 // recoverFromSurvivor loses all servers but one. That is either the leader, which has every acknowledged write, or a
 // follower that has missed the latest writes.
-func (c *machines) recoverFromSurvivor(r *round) (func() error, error) {
+func (c *virtualCluster) recoverFromSurvivor(r *round) (func() error, error) {
 	d, err := c.prepareDisaster(r)
 	if err != nil {
 		return nil, err
@@ -100,37 +101,40 @@ func (c *machines) recoverFromSurvivor(r *round) (func() error, error) {
 	case err != nil:
 	case choice == 1:
 		err = d.crashAfterWrite()
-	case choice == 2 && d.size > 1:
+	case choice == 2 && d.clusterSize > 1:
 		survivor, err = d.leaveFollowerBehind(survivor)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return func() error {
-		args := append([]string{"recover"}, exactlyThisData...)
-		for _, v := range d.old { // only a majority has a new file
+		args := append([]string{"recover"}, exactRestoreFlags...)
+		for _, v := range d.oldServers { // a new file may be on only a majority
 			args = append(args, "--files", v.dir)
 		}
-		return inOrder(c.command(survivor, "log", "inspect"), c.command(survivor, args...), d.resume, d.finish)
+		return inOrder(c.commandStep(survivor, "log", "inspect"), c.commandStep(survivor, args...),
+			d.startRestoredServer, d.finish)
 	}, d.loseAllBut(survivor)
 }
 
-// exactlyThisData makes a restore use the data that a procedure has chosen, because the checks know what that contains.
-var exactlyThisData = []string{"--accept-loss", "--erasures", "undo"}
+// exactRestoreFlags are the flags that make a restore ignore any later data, so that the checks know exactly what it
+// contains.
+var exactRestoreFlags = []string{"--accept-loss", "--erasures", "undo"}
 
 // crashAfterWrite kills all servers when the leader has saved an acknowledged message, but not yet the fact that it
 // is committed.
 func (d *disaster) crashAfterWrite() error {
 	d.cutOffTeam()
-	if err := d.x.write(1); err != nil { // the team's last commands are decided meanwhile
+	if err := d.stream.write(1); err != nil { // the team's last commands are decided meanwhile
 		return err
 	}
-	send := d.x.nextMessage()
-	reply := d.x.writer.must(client.Request{Command: send})
-	d.x.letters = append(d.x.letters, letter{word: send.Body, text: send.Body, at: reply.Pos, seq: reply.Result.Seq})
+	send := d.stream.nextMessage()
+	reply := d.stream.writer.mustRequest(client.Request{Command: send})
+	d.stream.messages = append(d.stream.messages,
+		trackedMessage{uniqueWord: send.Body, text: send.Body, position: reply.Pos, seq: reply.Result.Seq})
 	time.Sleep(2 * d.plan.syncTime) // a leader can commit before its own disk has the entry
 	d.logStep("  all servers crash after entry %d", reply.Pos.Index)
-	return d.end(syscall.SIGKILL, d.members()...)
+	return d.signalAndWait(syscall.SIGKILL, d.members()...)
 }
 
 func (d *disaster) leaveFollowerBehind(leader *server) (*server, error) {
@@ -148,10 +152,10 @@ func (d *disaster) leaveFollowerBehind(leader *server) (*server, error) {
 	}
 	d.logStep("  %v misses the last writes, and survives", follower)
 	d.cutOffTeam(follower)
-	return follower, d.x.writeToLose()
+	return follower, d.stream.writeMessagesToLose()
 }
 
-func (c *machines) awaitCommitted(v *server, index uint64) error {
+func (c *virtualCluster) awaitCommitted(v *server, index uint64) error {
 	return c.await(fmt.Sprintf("%v to commit entry %d", v, index), func() error {
 		status, err := c.statusOf(v)
 		if err == nil && status.GetCommit() < index {
@@ -161,8 +165,9 @@ func (c *machines) awaitCommitted(v *server, index uint64) error {
 	})
 }
 
-// backUpAndLose takes the victim's next scheduled backup or a one-off backup, and then loses all later writes.
-func (d *disaster) backUpAndLose() (b listedBackup, err error) {
+// backUpAndLoseLaterWrites takes the victim's next scheduled backup or a one-off backup, and then loses all later
+// writes.
+func (d *disaster) backUpAndLoseLaterWrites() (b listedBackup, err error) {
 	d.cutOffTeam()
 	if d.plan.backups == nil {
 		b.Path, err = d.createBackup(d.victim, d.round)
@@ -177,47 +182,48 @@ func (d *disaster) backUpAndLose() (b listedBackup, err error) {
 		return b, err
 	}
 	d.logStep("  the last backup is %s", b.Path)
-	return b, inOrder(d.x.writeToLose, func() error { return d.loseAllBut(d.victim) })
+	return b, inOrder(d.stream.writeMessagesToLose, func() error { return d.loseAllBut(d.victim) })
 }
 
-// restoreInPlace has the victim go back to a backup, under its own name and key.
-func (c *machines) restoreInPlace(r *round) (func() error, error) {
+// restoreInPlace restores a backup into the victim's data directory, keeping the server's name and key.
+func (c *virtualCluster) restoreInPlace(r *round) (func() error, error) {
 	d, err := c.prepareDisaster(r)
 	if err != nil {
 		return nil, err
 	}
-	b, err := d.backUpAndLose()
+	b, err := d.backUpAndLoseLaterWrites()
 	return func() error {
-		return inOrder(c.command(r.victim, append(c.withKeys("recover", "--from", b.Name), exactlyThisData...)...), d.resume, d.finish)
+		return inOrder(c.commandStep(r.victim, append(c.withIdentityFlags("recover", "--from", b.Name),
+			exactRestoreFlags...)...), d.startRestoredServer, d.finish)
 	}, err
 }
 
 // restoreAsNewCluster reuses the victim's machine for a new cluster, which has nothing but the backup.
-func (c *machines) restoreAsNewCluster(r *round) (func() error, error) {
+func (c *virtualCluster) restoreAsNewCluster(r *round) (func() error, error) {
 	d, err := c.prepareDisaster(r)
 	if err != nil {
 		return nil, err
 	}
-	b, err := d.backUpAndLose()
+	b, err := d.backUpAndLoseLaterWrites()
 	return func() error {
 		v := r.victim
 		return inOrder(
-			func() error { return os.Rename(v.dir, fmt.Sprint(v.dir, ".before-restore-", v.starts.Load())) },
+			func() error { return os.Rename(v.dir, fmt.Sprint(v.dir, ".before-restore-", v.startCount.Load())) },
 			func() error { return c.installCredentials(v) },
 			c.restoreBackup(v, b.Path),
-			d.resume,
-			func() error { return d.x.rejoin(v) },
+			d.startRestoredServer,
+			func() error { return d.stream.reconnectTo(v) },
 			d.finish)
 	}, err
 }
 
-func (c *machines) restoreBackup(v *server, path string, flags ...string) func() error {
-	args := c.withKeys("backup", "restore", path, "--name", "n1", "--peers", "n1="+v.advertised)
-	return c.command(v, slices.Concat(args, exactlyThisData, flags)...)
+func (c *virtualCluster) restoreBackup(v *server, path string, flags ...string) func() error {
+	args := c.withIdentityFlags("backup", "restore", path, "--name", "n1", "--peers", "n1="+v.advertised)
+	return c.commandStep(v, slices.Concat(args, exactRestoreFlags, flags)...)
 }
 
-// resume starts the only server of the new cluster.
-func (d *disaster) resume() error {
+// startRestoredServer starts the only server of the new cluster.
+func (d *disaster) startRestoredServer() error {
 	v := d.victim
 	home, err := serverdir.LoadHome(v.dir)
 	if err != nil {
@@ -230,11 +236,11 @@ func (d *disaster) resume() error {
 		p.browser().ReloadAfterRestore(home.Epoch)
 	}
 	d.team.gate.open(home.Epoch)
-	d.byServer[v].forgetDisk()
+	d.machineByServer[v].reloadDiskAtNextStart()
 	if err := d.start(v); err != nil {
 		return err
 	}
-	if _, err := d.machines.leader(); err != nil {
+	if _, err := d.virtualCluster.leader(); err != nil {
 		return err
 	}
 	d.updateClients()
@@ -249,37 +255,38 @@ func (d *disaster) finish() error {
 	if err != nil {
 		return err
 	}
-	rest := []func() error{d.returnOldServers, d.addServers}
-	if d.reset {
+	rest := []func() error{d.restartOldServers, d.addServers}
+	if d.resetsConnections {
 		slices.Reverse(rest)
 	}
-	d.formerMembers += d.size
-	return inOrder(d.checkCorrespondence,
-		func() error { return d.x.checkEpoch(home) },
+	d.formerMembers += d.clusterSize
+	return inOrder(d.checkMessageStream,
+		func() error { return d.stream.checkEpoch(home) },
 		func() error { return d.awaitProgress("after the restore") },
-		func() error { return d.confirm(home.Ancestors[len(home.Ancestors)-1].Index) },
+		func() error { return d.confirmRestore(home.Ancestors[len(home.Ancestors)-1].Index) },
 		rest[0], rest[1],
-		d.command(v, "recover", "clean", "--yes"),
-		d.settle)
+		d.commandStep(v, "recover", "clean", "--yes"),
+		d.awaitSettled)
 }
 
-func (d *disaster) checkCorrespondence() error {
+func (d *disaster) checkMessageStream() error {
 	return inOrder(
-		func() error { return d.x.write(6) }, // reuses the positions and numbers of all lost messages
-		func() error { return d.x.awaitDelivery(d.pending) },
-		d.x.compare)
+		func() error { return d.stream.write(6) }, // reuses the positions and numbers of all lost messages
+		func() error { return d.stream.awaitDelivery(d.pendingMessages) },
+		d.stream.compare)
 }
 
-// confirm ends the time in which the cluster holds back the scheduled items that it has inherited.
-func (d *disaster) confirm(fork uint64) error {
+// confirmRestore runs parleyd confirm-restore, after which the cluster stops holding back the scheduled items that it
+// has inherited.
+func (d *disaster) confirmRestore(fork uint64) error {
 	began := time.Now()
-	err := d.command(d.victim, "confirm-restore", "--yes")()
-	d.team.scheduled.noteRestore(restoreRecord{fork, began.UnixMilli(), time.Now().UnixMilli()})
+	err := d.commandStep(d.victim, "confirm-restore", "--yes")()
+	d.team.scheduled.recordRestore(restoreRecord{fork, began.UnixMilli(), time.Now().UnixMilli()})
 	return err
 }
 
 func (d *disaster) addServers() error {
-	for len(d.members()) < d.size {
+	for len(d.members()) < d.clusterSize {
 		if err := d.join(d.victim, nil); err != nil {
 			return err
 		}
@@ -287,44 +294,45 @@ func (d *disaster) addServers() error {
 	return d.awaitMembers()
 }
 
-// returnOldServers starts all of them at once. They may be a majority of the old cluster, and must still shut down.
-func (d *disaster) returnOldServers() error {
-	for _, v := range d.old {
+// restartOldServers starts all servers of the former cluster at once. They must shut down, even if they form a majority
+// of that cluster.
+func (d *disaster) restartOldServers() error {
+	for _, v := range d.oldServers {
 		d.logStep("  the old %v returns from %s", v, filepath.Base(v.dir))
-		d.byServer[v].superseded = true
+		d.machineByServer[v].superseded = true
 		if err := d.start(v); err != nil {
 			return err
 		}
 	}
 	return d.await("the old servers to shut down", func() error {
-		if i := slices.IndexFunc(d.old, d.runs); i >= 0 {
-			return fmt.Errorf("the old %v still runs", d.old[i])
+		if i := slices.IndexFunc(d.oldServers, d.isRunning); i >= 0 {
+			return fmt.Errorf("the old %v still runs", d.oldServers[i])
 		}
 		return nil
 	})
 }
 
-// wasSuperseded is true of an old server that has found the new cluster.
-func (m *machine) wasSuperseded(e exit) bool {
-	return m.superseded && e.code == exitcode.Config && strings.Contains(e.lastWords, "stopped permanently")
+// wasSuperseded reports whether an old server exited because it found the cluster that replaced its own.
+func (m *machine) wasSuperseded(e processExit) bool {
+	return m.superseded && e.code == exitcode.Config && strings.Contains(e.logTail, "stopped permanently")
 }
 
-// settle compares the correspondence once more, and waits until the status stops warning about the old servers.
-func (d *disaster) settle() error {
-	defer d.x.close()
-	return inOrder(func() error { return d.x.write(1) }, d.x.compare, func() error {
-		return d.awaitResting("a clean status", func() error { return d.statusOn(d.members()[0]) })
+// awaitSettled checks the tracked messages once more, and waits until the status stops warning about the old servers.
+func (d *disaster) awaitSettled() error {
+	defer d.stream.close()
+	return inOrder(func() error { return d.stream.write(1) }, d.stream.compare, func() error {
+		return d.awaitAtIdlePace("a clean status", func() error { return d.checkStatusOn(d.members()[0]) })
 	})
 }
 
 // rollBack reverts all servers to disk snapshots.
-func (c *machines) rollBack(r *round) (func() error, error) {
+func (c *virtualCluster) rollBack(r *round) (func() error, error) {
 	d, err := c.prepareDisaster(r)
 	if err != nil {
 		return nil, err
 	}
 	d.cutOffTeam()
-	if err := d.noteFork(); err != nil {
+	if err := d.recordFork(); err != nil {
 		return nil, err
 	}
 	members := c.members()
@@ -339,21 +347,23 @@ func (c *machines) rollBack(r *round) (func() error, error) {
 	revert := func() (err error) {
 		for _, v := range members {
 			err = errors.Join(err, replaceContents(v.dir, snapshotOf(v)))
-			c.byServer[v].forgetDisk()
+			c.machineByServer[v].reloadDiskAtNextStart()
 		}
 		c.term = 0
 		c.team.gate.open(0)
-		d.x.mu.Lock()
-		defer d.x.mu.Unlock()
-		d.x.mayRollBack = true
+		d.stream.mu.Lock()
+		defer d.stream.mu.Unlock()
+		d.stream.mayRollBack = true
 		return err
 	}
-	return func() error { return inOrder(revert, restart, d.checkCorrespondence, d.settle) },
-		inOrder(restart, d.x.writeToLose, d.shipLostWrites, func() error { return c.end(syscall.SIGKILL, members...) },
+	return func() error { return inOrder(revert, restart, d.checkMessageStream, d.awaitSettled) },
+		inOrder(restart, d.stream.writeMessagesToLose, d.shipLostWrites,
+			func() error { return c.signalAndWait(syscall.SIGKILL, members...) },
 			d.beginOutage)
 }
 
-// emptyDirectory keeps the directory itself, whose inode tells a server that it is not a copy.
+// emptyDirectory deletes a directory's contents. It keeps the directory itself, whose inode tells a server that it is
+// not a copy.
 func emptyDirectory(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
@@ -362,7 +372,7 @@ func emptyDirectory(dir string) error {
 	return err
 }
 
-// replaceContents makes the directory to a copy of the directory from.
+// replaceContents replaces the contents of one directory with a copy of another's.
 func replaceContents(to, from string) error {
 	if err := errors.Join(os.MkdirAll(to, 0o700), emptyDirectory(to)); err != nil {
 		return notRunError{err}
@@ -383,8 +393,8 @@ func replaceContents(to, from string) error {
 	return nil
 }
 
-// allowForRestores raises the baseline of the leak check: a restored server calls each old server for as long as it
-// runs, with one goroutine each.
-func (c *machines) allowForRestores(before holdings) {
+// raiseBaselineForRestores raises the baseline of the leak check: a restored server calls each old server for as long
+// as it runs, with one goroutine each.
+func (c *virtualCluster) raiseBaselineForRestores(before resourceCounts) {
 	before["goroutines in parley/realnet.(*lineage).run.func1"] += int64(c.formerMembers)
 }

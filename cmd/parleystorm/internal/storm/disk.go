@@ -24,8 +24,9 @@ import (
 	"parley/realnet/sqlite"
 )
 
-// A server's attachments and small files are mirrored on its platter: the real directory always shows what the server
-// sees, and the platter knows what a power cut would leave. This file contains their faults and the durability check.
+// A server's attachments and small files are mirrored on its simulated disk (package platter). The real directory
+// always shows what the server sees, and the simulated disk tracks what a power cut would leave. This file has the
+// faults for those files and the durability check.
 
 const durability = "durability"
 
@@ -34,33 +35,34 @@ const (
 	spoolName       = "backup-spool"
 )
 
-// smallFiles are the files that a running server must write through its disk.
+// smallFiles are the state files that a running server must write through host.Host.Disk.
 var smallFiles = strings.Fields(`key.pem keys.json lives seen.json members.json RESTORED successors.json
 	contact.json absent.json pages.json dns-cache.json`)
 
 var (
 	attachmentCopy = regexp.MustCompile(`^files/\w\w/\d+-\w+$`)
-	// expendable matches drafts, previews and the file that times the disk. They need no sync.
+	// expendable matches the files that need no sync: temporary files, previews and the file that measures the disk's
+	// speed.
 	expendable = regexp.MustCompile(`^files/(tmp|previews)/|\.new$|^disk-probe$`)
 )
 
-// mirroredFiles is the part of a machine for those files.
+// mirroredFiles holds a machine's state for the files that are mirrored on its simulated disk.
 type mirroredFiles struct {
-	mirror       atomic.Pointer[platter.Mirror] // nil until the first start
-	filesTrouble atomic.Pointer[diskTrouble]    // of the attachments alone, as if they had their own disk
+	mirror          atomic.Pointer[platter.Mirror] // nil until the first start
+	attachmentFault atomic.Pointer[diskFault]      // affects only attachments, as if they had their own disk
 
-	glitching  sync.Mutex // guards the rest
-	glitchDice *rand.Rand
-	lastGlitch time.Time
+	glitchMu     sync.Mutex // guards the rest
+	glitchRandom *rand.Rand
+	lastGlitch   time.Time
 }
 
-// loadDisk copies the server's directory to a new platter.
+// loadDisk copies the server's directory to a new simulated disk.
 func (m *machine) loadDisk() (err error) {
 	if m.disk, err = platter.Load(m.storeDir()); err != nil {
 		return err
 	}
-	m.disk.SetHook(m.reachDisk)
-	mirror := m.disk.Mirror(m.server.dir, m.reachFile, func(err error) {
+	m.disk.SetHook(m.onDiskOperation)
+	mirror := m.disk.Mirror(m.server.dir, m.onFileOperation, func(err error) {
 		early, _ := errors.AsType[*fs.PathError](err)
 		if !errors.Is(err, platter.ErrRenamedEarly) {
 			m.cluster.fail(notRunError{err})
@@ -71,7 +73,7 @@ func (m *machine) loadDisk() (err error) {
 	mirror.ImportChanges(attachmentsName, spoolName)
 	m.mirror.Store(mirror)
 	if !m.isTrial {
-		m.cluster.mirrored.Store(m, true)
+		m.cluster.startedMachines.Store(m, true)
 	}
 	return nil
 }
@@ -80,95 +82,99 @@ func (m *machine) failDurability(format string, args ...any) {
 	m.cluster.fail(checkError{durability, fmt.Errorf("on %v, %s", m.server, fmt.Sprintf(format, args...))})
 }
 
-// reachFile is the mirror's hook.
-func (m *machine) reachFile(kind platter.Kind, name string) error {
-	if err := m.reachDisk(kind); err != nil {
+// onFileOperation is called before each operation on a mirrored file, and injects the current disk faults.
+func (m *machine) onFileOperation(kind platter.Kind, name string) error {
+	if err := m.onDiskOperation(kind); err != nil {
 		return err
 	}
 	if strings.HasPrefix(name, attachmentsName+"/") {
-		if err := m.meetTrouble(m.filesTrouble.Load(), kind); err != nil {
+		if err := m.applyDiskFault(m.attachmentFault.Load(), kind); err != nil {
 			return err
 		}
 	}
-	if !isRead(kind) && m.glitches(name) {
+	if !isRead(kind) && m.drawSporadicError(name) {
 		return syscall.EIO
 	}
 	return nil
 }
 
-func (m *machine) hasDiskTrouble() bool {
-	return m.trouble.Load() != nil || m.filesTrouble.Load() != nil
+func (m *machine) hasDiskFault() bool {
+	return m.activeDiskFault.Load() != nil || m.attachmentFault.Load() != nil
 }
 
-// betweenGlitches lets a server's trial write succeed, so that its status stays clean.
+// betweenGlitches is the minimum time between sporadic disk errors. It lets a server's test write succeed, so that its
+// status stays clean.
 const betweenGlitches = 3 * time.Second
 
-// glitches decides whether an operation fails on a disk that is otherwise healthy. A disk that fails for a while stops
-// the server at its next save, so it rarely reaches the error handling of other files.
-func (m *machine) glitches(name string) bool {
-	m.glitching.Lock()
-	defer m.glitching.Unlock()
-	if m.isTrial || !m.cluster.hasGlitches.Load() || m.hasDiskTrouble() || time.Since(m.lastGlitch) < betweenGlitches {
+// drawSporadicError decides whether a single operation fails on an otherwise healthy disk. Such errors test the
+// handling of files other than the database. A lasting failure rarely does, because it stops the server at its next
+// save.
+func (m *machine) drawSporadicError(name string) bool {
+	m.glitchMu.Lock()
+	defer m.glitchMu.Unlock()
+	if m.isTrial || !m.cluster.hasSporadicDiskErrors.Load() || m.hasDiskFault() || time.Since(m.lastGlitch) < betweenGlitches {
 		return false
 	}
-	if m.glitchDice == nil {
-		m.glitchDice = rand.New(rand.NewPCG(m.cluster.Seed, uint64(m.server.id)))
+	if m.glitchRandom == nil {
+		m.glitchRandom = rand.New(rand.NewPCG(m.cluster.Seed, uint64(m.server.id)))
 	}
 	isNeededToStart := name == "lives" || strings.HasPrefix(name, "key")
 	oneIn := 12
 	switch {
-	case strings.HasPrefix(name, attachmentsName): // which have far more operations
+	case strings.HasPrefix(name, attachmentsName): // attachments have far more operations
 		oneIn = 30
-	case name == sqlite.StageName: // which has very few
+	case name == sqlite.StageName: // staged snapshots have very few
 		oneIn = 6
 	case name == "." || name == "RESTORED" || strings.HasPrefix(name, "successors"):
 		return false // the server may log an error that it cannot recover from
 	}
-	if m.glitchDice.IntN(oneIn) != 0 {
+	if m.glitchRandom.IntN(oneIn) != 0 {
 		return false
 	}
 	m.lastGlitch = time.Now()
-	m.cluster.glitches.Add(1)
+	m.cluster.sporadicDiskErrors.Add(1)
 	if isNeededToStart {
 		m.diskWasBad.Store(true) // the start fails, and is retried
 	}
 	return true
 }
 
-// allowsGlitches is false for the rounds in which an operator must succeed at the first attempt.
-func (k kind) allowsGlitches() bool { return !k.planned && k.target != theCluster }
+// allowsGlitches reports whether sporadic disk errors may occur during the round. They may not if an operator's
+// commands must succeed at the first attempt.
+func (k faultKind) allowsGlitches() bool { return !k.isPlanned && k.target != theCluster }
 
-// troubleFiles returns a fault that affects only the attachments.
-func troubleFiles(stalls bool) func(*machines, *round) (func() error, error) {
-	return func(c *machines, r *round) (func() error, error) {
+// attachmentDiskFault returns a fault that affects only the attachments.
+func attachmentDiskFault(stalls bool) func(*virtualCluster, *round) (func() error, error) {
+	return func(c *virtualCluster, r *round) (func() error, error) {
 		readsToo := r.random().IntN(2) == 0
-		return c.onEach(r, func(m *machine) func() bool {
-			t := &diskTrouble{stalls: stalls, fails: !stalls, readsToo: readsToo, over: make(chan struct{})}
-			m.filesTrouble.Store(t)
+		return c.beginOnEachVictim(r, func(m *machine) func() bool {
+			t := &diskFault{stalls: stalls, fails: !stalls, affectsReads: readsToo, ended: make(chan struct{})}
+			m.attachmentFault.Store(t)
 			return func() bool {
-				m.filesTrouble.Store(nil)
-				close(t.over)
-				return t.felt.Load()
+				m.attachmentFault.Store(nil)
+				close(t.ended)
+				return t.hadEffect.Load()
 			}
 		})
 	}
 }
 
-// checkStored requires that a majority of the voters would keep an acknowledged file through a power cut right now,
-// unless the bucket has it. A real power cut rarely shows such a loss, because one surviving copy repairs the others.
-func (c *machines) checkStored(f *sharedFile) {
+// checkUploadIsDurable requires that a majority of the voters would keep an acknowledged file through a power cut right
+// now, unless the bucket has it. A real power cut rarely shows such a loss, because one surviving copy repairs the
+// others.
+func (c *virtualCluster) checkUploadIsDurable(f *sharedFile) {
 	content := contentOf(f.seed, f.Size)
 	name := copyName(f)
 	var dirs, keepers []string
-	for key := range c.mirrored.Range {
+	for key := range c.startedMachines.Range {
 		m := key.(*machine)
 		dirs = append(dirs, m.server.dir)
-		// A server sets a good copy aside if it cannot read it.
+		// A server renames a good copy to NAME.damaged if it can't read it.
 		if mirror := m.mirror.Load(); mirror.IsDurable(name, content) || mirror.IsDurable(name+".damaged", content) {
 			keepers = append(keepers, m.server.String())
 		}
 	}
-	if len(keepers) > len(dirs)/2 || (c.s3 != nil && c.bucketLacks([]*sharedFile{f}) == nil) {
+	if len(keepers) > len(dirs)/2 || (c.s3 != nil && c.checkBucketHasFiles([]*sharedFile{f}) == nil) {
 		return
 	}
 	voters := len(dirs)
@@ -203,7 +209,7 @@ func (m *machine) watchSyncs(ctx context.Context) {
 		before := ages
 		ages = map[platter.UnsyncedChange]int{}
 		for _, u := range m.mirror.Load().Unsynced() {
-			if limit := m.syncLimit(u); limit > 0 {
+			if limit := m.syncLimitSec(u); limit > 0 {
 				if ages[u] = before[u] + 1; ages[u] > limit {
 					m.failDurability("the %s of %s is still not synced after %d s", u.Change, u.Name, limit)
 					return
@@ -213,10 +219,10 @@ func (m *machine) watchSyncs(ctx context.Context) {
 	}
 }
 
-// syncLimit is 0 for a change that need not be synced now.
-func (m *machine) syncLimit(u platter.UnsyncedChange) int {
+// syncLimitSec returns how many seconds a change may stay unsynced, or 0 if there is currently no limit.
+func (m *machine) syncLimitSec(u platter.UnsyncedChange) int {
 	switch {
-	case expendable.MatchString(u.Name) || m.hasDiskTrouble():
+	case expendable.MatchString(u.Name) || m.hasDiskFault():
 		return 0
 	case strings.HasPrefix(u.Name, spoolName) && (u.Change == platter.Removed || strings.HasSuffix(u.Name, ".shipped")):
 		return 0 // if the record of an upload is lost, the server repeats the upload
@@ -230,8 +236,9 @@ func (m *machine) syncLimit(u platter.UnsyncedChange) int {
 	return 0
 }
 
-// checkBypasses requires that a process, which has ended, has written its small files through its disk.
-func (m *machine) checkBypasses() {
+// checkNoWritesBypassDisk requires that a process that has just exited wrote all of its state files through the
+// simulated disk.
+func (m *machine) checkNoWritesBypassDisk() {
 	for _, name := range smallFiles {
 		if !m.mirror.Load().Matches(name) {
 			m.failDurability("%s was changed without host.Host.Disk, so it may not be synced", name)
@@ -239,22 +246,24 @@ func (m *machine) checkBypasses() {
 	}
 }
 
-// isOnPlatter reports whether a killed process has lost its access to an entry of the server's directory.
-func isOnPlatter(name string) bool {
+// isOnSimulatedDisk reports whether an entry of the server's directory is on the simulated disk, which a killed process
+// can no longer write.
+func isOnSimulatedDisk(name string) bool {
 	isTree := name == "store" || name == attachmentsName || name == spoolName
 	return isTree || slices.Contains(smallFiles, strings.TrimSuffix(name, ".new"))
 }
 
-// copyOffPlatter copies all other entries, such as the search index, to a new directory.
-func copyOffPlatter(from, to string) error {
+// copyUnsimulatedFiles copies the entries that are not on the simulated disk, such as the search index, to a new
+// directory.
+func copyUnsimulatedFiles(from, to string) error {
 	return fs.WalkDir(os.DirFS(from), ".", func(name string, entry fs.DirEntry, err error) error {
 		target := filepath.Join(to, name)
 		switch {
 		case err != nil:
 			return err
-		case isOnPlatter(name) && entry.IsDir():
+		case isOnSimulatedDisk(name) && entry.IsDir():
 			return fs.SkipDir
-		case isOnPlatter(name):
+		case isOnSimulatedDisk(name):
 			return nil
 		case entry.IsDir():
 			return os.Mkdir(target, 0o700)
@@ -267,12 +276,13 @@ func copyOffPlatter(from, to string) error {
 	})
 }
 
-// restoreOffPlatter moves such a copy back. The directory keeps its inode, or the server would take it for a copy.
-func restoreOffPlatter(saved, dir string) error {
+// restoreUnsimulatedFiles moves the entries that copyUnsimulatedFiles saved back into dir. The directory keeps its
+// inode, because the server would otherwise treat it as a copy.
+func restoreUnsimulatedFiles(saved, dir string) error {
 	present, err := os.ReadDir(dir)
 	for _, entry := range present {
 		_, isNew := os.Lstat(filepath.Join(saved, entry.Name()))
-		if !isOnPlatter(entry.Name()) && (entry.IsDir() || isNew != nil) { // files are replaced atomically
+		if !isOnSimulatedDisk(entry.Name()) && (entry.IsDir() || isNew != nil) { // files are replaced atomically
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, entry.Name())))
 		}
 	}

@@ -14,9 +14,9 @@
 // package testing, so its files are built only with the slow or nightly tag, which keeps them out of the parleystorm
 // binary. Start with these files:
 //
-//	bubble.go       one run inside testing/synctest
-//	plan.go         what a seed chooses
-//	rounds.go       the phases of a run
-//	machines.go     the platform
-//	fault_kinds.go  the faults that only this platform can inject
+//	bubble.go           one run inside testing/synctest
+//	plan.go             what a seed chooses
+//	rounds.go           the phases of a run
+//	virtual_cluster.go  the platform
+//	fault_kinds.go      the faults that only this platform can inject
 package storm

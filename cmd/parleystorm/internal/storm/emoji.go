@@ -38,7 +38,7 @@ func (p *person) addEmoji() bool {
 	var picture bytes.Buffer
 	// Writing to a buffer cannot fail.
 	_ = png.Encode(&picture, image.NewGray(image.Rect(0, 0, 1+p.random.IntN(64), 1+p.random.IntN(64))))
-	u := client.Upload{Name: p.text(), ForEmoji: true, Size: int64(picture.Len()),
+	u := client.Upload{Name: p.uniqueText(), ForEmoji: true, Size: int64(picture.Len()),
 		Content: bytes.NewReader(picture.Bytes()),
 		Key:     p.random.Uint64() | 1}
 	var f chat.File

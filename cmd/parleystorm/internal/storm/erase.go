@@ -40,18 +40,18 @@ var secretWord = regexp.MustCompile(`secret[a-z]+[0-9]+x`)
 // erasingWorkload holds the erasure operations that every user performs.
 var erasingWorkload = []operation{
 	{"short-lived", 16, func(p *person) bool {
-		secret := p.secret()
-		return p.expectErased(secret, p.send(p.shortLivedRoom(), secret))
+		secret := p.newSecretWord()
+		return p.expectErased(secret, p.send(p.currentShortLivedRoom(), secret))
 	}},
 	{"short-lived-history", 8, func(p *person) bool {
-		return p.ask(replica.History{With: p.shortLivedRoom(), Limit: 5})
+		return p.ask(replica.History{With: p.currentShortLivedRoom(), Limit: 5})
 	}},
 	{"short-lived-unread", 2, func(p *person) bool {
-		return p.ask(replica.ListConversations{Only: chat.Where{Name: p.shortLivedRoom()}})
+		return p.ask(replica.ListConversations{Only: chat.Where{Name: p.currentShortLivedRoom()}})
 	}},
 	{"edit-secret", 2, func(p *person) bool {
 		return p.sendAndErase(p.randomConversation().Name, func(m message) chat.Command {
-			return chat.Edit{In: m.in, Seq: m.seq, Body: p.text()}
+			return chat.Edit{In: m.in, Seq: m.seq, Body: p.uniqueText()}
 		})
 	}},
 	{"unsend-secret", 2, func(p *person) bool {
@@ -65,8 +65,8 @@ var erasingWorkload = []operation{
 		})
 	}},
 	{"report", 8, func(p *person) bool {
-		m := p.pickTarget() // skip firstOfGeneral (no ID): only its sender may change its files' state
-		return m.in.ID != 0 && p.do(chat.ReportMessage{In: m.in, Seq: m.seq, Reason: p.text()})
+		m := p.pickTargetMessage() // skip firstOfGeneral (no ID): only its sender may change its files' state
+		return m.in.ID != 0 && p.do(chat.ReportMessage{In: m.in, Seq: m.seq, Reason: p.uniqueText()})
 	}},
 }
 
@@ -83,28 +83,28 @@ var moderatorWorkload = []operation{
 		})
 	}},
 	{"expire", 1, func(p *person) bool { return p.retentionRoomSummary().Erased > 0 }},
-	{"delete-room", 1, func(p *person) bool { return p.deleteRoom() && p.openShortLived("#"+p.text()) }},
+	{"delete-room", 1, func(p *person) bool { return p.deleteRoom() && p.createShortLivedRoom("#"+p.uniqueText()) }},
 	{"erase-account", 1, (*person).eraseVisitor},
 }
 
-func (p *person) secret() string { return "secret" + p.text() }
+func (p *person) newSecretWord() string { return "secret" + p.uniqueText() }
 
 // expectErased records, if erased is true, that secret must be gone by the end of the test. It returns erased.
 func (p *person) expectErased(secret string, erased bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if erased {
-		p.secrets[secret] = true
+		p.erasedWords[secret] = true
 	}
 	return erased
 }
 
 func (p *person) sendAndErase(to string, erase func(message) chat.Command) bool {
-	secret := p.secret()
-	return p.send(to, secret) && p.expectErased(secret, p.do(erase(p.sent[len(p.sent)-1])))
+	secret := p.newSecretWord()
+	return p.send(to, secret) && p.expectErased(secret, p.do(erase(p.sentMessages[len(p.sentMessages)-1])))
 }
 
-func (p *person) shortLivedRoom() string {
+func (p *person) currentShortLivedRoom() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.roomToDelete == "" || p.random.IntN(2) == 0 {
@@ -138,18 +138,19 @@ func (s *storm) startModerator() error {
 func (p *person) moderate(promoted <-chan struct{}) {
 	p.signUp()
 	<-promoted
-	if !p.do(chat.Send{To: p.name, Body: keptSecret}) || !p.openShortLived(retentionRoom) ||
-		!p.do(chat.SetRetention{Room: p.retentionRoomSummary().ID, Seconds: retentionSec}) || !p.openShortLived("#"+p.text()) {
+	if !p.do(chat.Send{To: p.name, Body: keptSecret}) || !p.createShortLivedRoom(retentionRoom) ||
+		!p.do(chat.SetRetention{Room: p.retentionRoomSummary().ID, Seconds: retentionSec}) ||
+		!p.createShortLivedRoom("#"+p.uniqueText()) {
 		p.failf("the short-lived rooms cannot be made")
 	}
 	p.startSenders()
-	if p.isEveryday {
+	if p.hasPlannerWorkloads {
 		p.startGroupAdmin(p.seed, plannerStreams+uint64(len(names)))
 	}
 	p.work(moderatorWorkload, maxModeratorThinking)
 	p.deleteRoom()
 	p.stopWriting()
-	p.checkPosts(p.generalAfter(0))
+	p.checkPosts(p.generalMessagesAfter(0))
 	for room := p.retentionRoomSummary(); room.Erased < room.Last &&
 		p.think(100*time.Millisecond); room = p.retentionRoomSummary() {
 	}
@@ -165,14 +166,14 @@ func (p *person) retentionRoomSummary() chat.Summary {
 	return r.Listing.Conversations[0]
 }
 
-// openShortLived creates the moderator's next room and invites every user.
-func (p *person) openShortLived(name string) bool {
+// createShortLivedRoom creates the moderator's next room and invites every user.
+func (p *person) createShortLivedRoom(name string) bool {
 	p.ownRoom = name
 	r := p.request(client.Request{
 		Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: name}, Private: p.random.IntN(2) == 0},
 	})
 	for _, who := range names {
-		p.manage(chat.ChangeRoom{Op: chat.InviteMember, User: who})
+		p.changeOwnRoom(chat.ChangeRoom{Op: chat.InviteMember, User: who})
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -202,7 +203,7 @@ func (p *person) resolveReport(command func(in chat.Where, seq uint64) chat.Comm
 // eraseVisitor creates an account, makes it write and react, and erases it. In half of the cases, the account first
 // erases itself. The reaction is not recorded, so checkActivity requires it to be gone.
 func (p *person) eraseVisitor() bool {
-	v, err := p.newPerson("v"+p.text(), *p.keys.Load(), p.record)
+	v, err := p.newPerson("v"+p.uniqueText(), *p.keys.Load(), p.record)
 	if err != nil {
 		p.failf("make a device: %w", err)
 		return false
@@ -211,12 +212,12 @@ func (p *person) eraseVisitor() bool {
 	v.random = p.random
 	uid := v.signUp()
 	for _, to := range []string{p.randomUser(), chat.General} {
-		secret := p.secret()
+		secret := p.newSecretWord()
 		p.expectErased(secret, v.send(to, secret))
 	}
 	first := v.message()
-	secret := p.secret()
-	liked := p.pickTarget()
+	secret := p.newSecretWord()
+	liked := p.pickTargetMessage()
 	p.expectErased(secret, v.do(chat.Edit{In: first.in, Seq: first.seq, Body: secret}))
 	v.do(chat.React{In: liked.in, Seq: liked.seq, Emoji: "👀"})
 	if p.random.IntN(2) == 0 {
@@ -229,31 +230,32 @@ func (p *person) eraseVisitor() bool {
 	return r.Code == ""
 }
 
-// searchSecrets waits until all members report that they have purged everything, and then verifies that on disk.
-func (s *storm) searchSecrets() error {
+// checkErasedWordsAreGone waits until all members report that they have purged everything, and then verifies that on
+// disk.
+func (s *storm) checkErasedWordsAreGone() error {
 	begin := time.Now()
-	if err := s.await("the members to purge what was erased", s.purged); err != nil {
+	if err := s.await("the members to purge what was erased", s.checkPurged); err != nil {
 		return err
 	}
 	waited := time.Since(begin)
 	size := 0
 	for _, v := range s.members() {
-		if err := s.showStore(v); err != nil {
+		if err := s.exposeStore(v); err != nil {
 			return err
 		}
-		n, err := searchDirectory(v.dir, s.team.secrets)
+		n, err := searchDirectory(v.dir, s.team.erasedWords)
 		size += n
 		if err != nil {
 			return fmt.Errorf("%v says that it has purged everything, but %w", v, err)
 		}
 	}
 	s.printStat("erased", "%d secrets are in no file of %v (%.1f MB searched), after waiting %v for the purge",
-		len(s.team.secrets), s.members(), float64(size)/1e6, waited.Round(100*time.Millisecond))
+		len(s.team.erasedWords), s.members(), float64(size)/1e6, waited.Round(100*time.Millisecond))
 	return nil
 }
 
-func (s *storm) purged() error {
-	if err := s.sameLogs(); err != nil {
+func (s *storm) checkPurged() error {
+	if err := s.checkLogsEqual(); err != nil {
 		return err
 	}
 	statuses, err := s.statuses()

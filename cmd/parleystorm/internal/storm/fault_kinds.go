@@ -19,92 +19,99 @@ import (
 	"parley/internal/testing/platter"
 )
 
-// kind is a fault as the storm in virtual time draws it.
-type kind struct {
+// faultKind is a kind of fault or operator procedure that a run in virtual time can draw.
+type faultKind struct {
 	fault
-	ownBegin func(*machines, *round) (end func() error, err error) // for the faults that processes cannot have
-	target   target
-	longest  time.Duration // 0: hours
-	planned  bool          // an operator causes it, so answers must come within plannedWithin
-	slows    bool          // a majority that needs its victim responds late
-	off      string        // the open fault that it shows. Only -faults turns it on
-	named    bool          // -faults names it
+	beginVirtual   func(*virtualCluster, *round) (end func() error, err error) // for faults that need virtual time
+	target         faultTarget
+	maxDuration    time.Duration // 0: hours
+	isPlanned      bool          // an operator causes it, so answers must come within plannedWithin
+	slowsMajority  bool          // a majority that includes the victim responds late
+	disabledForBug string        // if set, the unfixed bug that it triggers; only -faults enables it
+	isNamedInFlag  bool          // -faults lists it explicitly
 }
 
-// target is what a kind of fault hits.
-type target uint8
+// faultTarget is what a kind of fault hits.
+type faultTarget uint8
 
 const (
-	oneServer   target = iota
-	someServers        // one, or all at once
-	theCluster         // an operator works on it
+	oneServer   faultTarget = iota
+	someServers             // one server, or all at once
+	theCluster              // an operator's procedure on the whole cluster
 	oneClient
-	onePerson // with the Go client
+	onePerson // a user of the Go client
 )
 
-var ownKinds = []kind{
-	{fault: fault{name: "crash"}, ownBegin: (*machines).crash, target: someServers, longest: 10 * time.Second},
-	{fault: fault{name: "power"}, ownBegin: (*machines).powerCut, target: someServers},
-	{fault: fault{name: "disk-pause"}, ownBegin: (*machines).stallDisk, target: someServers, longest: 15 * time.Second},
-	{fault: fault{name: "disk-stall"}, ownBegin: (*machines).stallDisk, target: someServers},
-	{fault: fault{name: "disk-slow", mild: true}, slows: true, ownBegin: (*machines).slowDisk, target: someServers},
-	{fault: fault{name: "disk-full"}, ownBegin: (*machines).fillDisk, target: someServers},
-	{fault: fault{name: "disk-failing"}, ownBegin: (*machines).failDisk, target: someServers},
-	{fault: fault{name: "files-stall"}, ownBegin: troubleFiles(true)},
-	{fault: fault{name: "files-failing"}, ownBegin: troubleFiles(false)},
-	{fault: fault{name: "slow-link", mild: true}, slows: true, ownBegin: (*machines).slowLink, target: someServers},
-	{fault: fault{name: "new-address"}, ownBegin: (*machines).newAddress, target: someServers, longest: time.Hour},
-	{fault: fault{name: "wrong-clock", mild: true}, ownBegin: (*machines).wrongClock, target: someServers},
-	{fault: fault{name: "restart-all"}, ownBegin: (*machines).restartAll, target: theCluster,
-		longest: time.Second, planned: true},
-	{fault: fault{name: "rollout"}, ownBegin: (*machines).rollout, target: theCluster,
-		longest: time.Minute, planned: true},
-	{fault: fault{name: "chores", mild: true}, ownBegin: (*machines).doChores, target: theCluster,
-		longest: time.Second, planned: true},
-	{fault: fault{name: "condemn"}, ownBegin: (*machines).condemn, target: oneServer, longest: time.Minute},
-	{fault: fault{name: "rot"}, ownBegin: (*machines).rot, target: oneServer, longest: time.Minute},
-	{fault: fault{name: "stuck-reader", mild: true}, ownBegin: (*machines).stuckReader, target: oneClient},
-	{fault: fault{name: "stuck-upload", mild: true}, ownBegin: (*machines).stuckUpload, target: onePerson},
-	{fault: fault{name: "sleep", mild: true}, ownBegin: (*machines).sleepingClient, target: oneClient},
-	{fault: fault{name: "unanswered-envelopes", mild: true}, ownBegin: (*machines).leaveEnvelopes},
-	{fault: fault{name: connectionsFault, mild: true}, ownBegin: (*machines).breakConnections}, // in every plan
+var virtualFaultKinds = []faultKind{
+	{fault: fault{name: "crash"}, beginVirtual: (*virtualCluster).crash, target: someServers, maxDuration: 10 * time.Second},
+	{fault: fault{name: "power"}, beginVirtual: (*virtualCluster).powerCut, target: someServers},
+	{fault: fault{name: "disk-pause"}, beginVirtual: (*virtualCluster).stallDisk, target: someServers,
+		maxDuration: 15 * time.Second},
+	{fault: fault{name: "disk-stall"}, beginVirtual: (*virtualCluster).stallDisk, target: someServers},
+	{fault: fault{name: "disk-slow", victimStaysUp: true}, slowsMajority: true,
+		beginVirtual: (*virtualCluster).slowDownDisk, target: someServers},
+	{fault: fault{name: "disk-full"}, beginVirtual: (*virtualCluster).fillDisk, target: someServers},
+	{fault: fault{name: "disk-failing"}, beginVirtual: (*virtualCluster).failDisk, target: someServers},
+	{fault: fault{name: "files-stall"}, beginVirtual: attachmentDiskFault(true)},
+	{fault: fault{name: "files-failing"}, beginVirtual: attachmentDiskFault(false)},
+	{fault: fault{name: "slow-link", victimStaysUp: true}, slowsMajority: true,
+		beginVirtual: (*virtualCluster).slowDownLinks, target: someServers},
+	{fault: fault{name: "new-address"}, beginVirtual: (*virtualCluster).changeAddresses, target: someServers,
+		maxDuration: time.Hour},
+	{fault: fault{name: "wrong-clock", victimStaysUp: true}, beginVirtual: (*virtualCluster).skewClocks, target: someServers},
+	{fault: fault{name: "restart-all"}, beginVirtual: (*virtualCluster).restartAll, target: theCluster,
+		maxDuration: time.Second, isPlanned: true},
+	{fault: fault{name: "rollout"}, beginVirtual: (*virtualCluster).rollingUpdate, target: theCluster,
+		maxDuration: time.Minute, isPlanned: true},
+	{fault: fault{name: "chores", victimStaysUp: true}, beginVirtual: (*virtualCluster).runRoutineCommands, target: theCluster,
+		maxDuration: time.Second, isPlanned: true},
+	{fault: fault{name: "condemn"}, beginVirtual: (*virtualCluster).discardServerData, target: oneServer,
+		maxDuration: time.Minute},
+	{fault: fault{name: "rot"}, beginVirtual: (*virtualCluster).flipDatabaseBit, target: oneServer, maxDuration: time.Minute},
+	{fault: fault{name: "stuck-reader", victimStaysUp: true}, beginVirtual: (*virtualCluster).stallClientReads,
+		target: oneClient},
+	{fault: fault{name: "stuck-upload", victimStaysUp: true}, beginVirtual: (*virtualCluster).stallUpload, target: onePerson},
+	{fault: fault{name: "sleep", victimStaysUp: true}, beginVirtual: (*virtualCluster).suspendClientMachine, target: oneClient},
+	{fault: fault{name: "unanswered-envelopes", victimStaysUp: true}, beginVirtual: (*virtualCluster).skipEnvelopeAcks},
+	{fault: fault{name: connectionsFault, victimStaysUp: true}, beginVirtual: (*virtualCluster).breakConnections}, // in every plan
 	{fault: fault{name: degradedFault}},    // a separate run instead of a round: see DrawPlans
-	{fault: fault{name: singleServer}},     // a size of cluster instead of a round: see isSingle
+	{fault: fault{name: singleServer}},     // a size of cluster instead of a round: see isSingleServerSeed
 	{fault: fault{name: continuousBackup}}, // a setting and several rounds: see addContinuousBackup
 	{fault: fault{name: backupDamage}},     // a separate run: see BackupDamagePlan
 }
 
-// allKinds lists the faults of the storm on processes, then those of virtual time, and then the operator's procedures.
-func allKinds() (list []kind) {
+// allKinds lists the faults that also work with real processes, then those that need virtual time, and then the
+// operator's procedures.
+func allKinds() (list []faultKind) {
 	for _, f := range faults {
-		list = append(list, kind{fault: f, planned: f.name == "stop"})
+		list = append(list, faultKind{fault: f, isPlanned: f.name == "stop"})
 	}
-	return slices.Concat(list, ownKinds, allProcedures())
+	return slices.Concat(list, virtualFaultKinds, allProcedures())
 }
 
-func (k kind) beginOn(c *machines, r *round) (end func() error, err error) {
-	if k.ownBegin != nil {
-		return k.ownBegin(c, r)
+func (k faultKind) beginOn(c *virtualCluster, r *round) (end func() error, err error) {
+	if k.beginVirtual != nil {
+		return k.beginVirtual(c, r)
 	}
 	return k.begin(c.storm, r)
 }
 
-// random returns the same values at each call. They decide the details of a fault.
+// random returns the generator for the details of a round's fault. Each call starts the same sequence.
 func (r *round) random() *rand.Rand { return rand.New(rand.NewPCG(r.pickSeed, 1)) }
 
 // victims are the servers that a round hits.
-func (c *machines) victims(r *round) []*server {
-	if r.all {
+func (c *virtualCluster) victims(r *round) []*server {
+	if r.hitsAllServers {
 		return c.members()
 	}
 	return []*server{r.victim}
 }
 
-// onEach begins a fault on each victim, and returns what ends it on all.
-func (c *machines) onEach(r *round, begin func(*machine) (end func() (felt bool))) (func() error, error) {
+// beginOnEachVictim begins a fault on each victim, and returns a function that ends it on all of them.
+func (c *virtualCluster) beginOnEachVictim(r *round, begin func(*machine) (end func() (felt bool))) (func() error, error) {
 	var ends []func() bool
 	for _, v := range c.victims(r) {
-		ends = append(ends, begin(c.byServer[v]))
+		ends = append(ends, begin(c.machineByServer[v]))
 	}
 	return func() error {
 		r.noEffect = true
@@ -116,36 +123,36 @@ func (c *machines) onEach(r *round, begin func(*machine) (end func() (felt bool)
 	}, nil
 }
 
-func nothingToEnd() error { return nil }
+func noCleanup() error { return nil }
 
-// crash leaves the restart to the supervisor.
-func (c *machines) crash(r *round) (func() error, error) {
-	c.byServer[r.victim].awaitSync()
-	err := c.strike(c.victims(r), (*machine).kill)
-	return nothingToEnd, err
+// crash kills the victims, which their supervisors then restart.
+func (c *virtualCluster) crash(r *round) (func() error, error) {
+	c.machineByServer[r.victim].awaitSync()
+	err := c.killSimultaneously(c.victims(r), (*machine).kill)
+	return noCleanup, err
 }
 
-func (c *machines) powerCut(r *round) (func() error, error) {
+func (c *virtualCluster) powerCut(r *round) (func() error, error) {
 	victims := c.victims(r)
 	random := r.random()
-	victim := c.byServer[r.victim]
+	victim := c.machineByServer[r.victim]
 	extras := rand.New(rand.NewPCG(r.pickSeed, 'x'))
 	if extras.IntN(2) == 0 {
 		victim.failOneSync(between(extras, 100*time.Millisecond, time.Second))
 	}
 	victim.awaitSync()
-	err := c.strike(victims, func(m *machine) {
+	err := c.killSimultaneously(victims, func(m *machine) {
 		if lost := m.cutPower(random); lost {
 			c.logStep("  %v loses writes that were not synced", m.server)
 		}
 	})
 	stopped := c.stopServices(victims)
 	if extras.IntN(2) == 0 {
-		err = errors.Join(err, victim.tearIndex(extras))
+		err = errors.Join(err, victim.truncateSearchIndex(extras))
 	}
 	return func() (err error) {
 		for _, v := range victims {
-			c.byServer[v].SetDisconnected(false)
+			c.machineByServer[v].SetDisconnected(false)
 			err = errors.Join(err, c.start(v))
 		}
 		return err
@@ -162,8 +169,8 @@ func (m *machine) failOneSync(then time.Duration) {
 	m.disk.Fail(platter.Failure{})
 }
 
-// tearIndex corrupts the search index of a stopped server, because the index is not on the simulated disk.
-func (m *machine) tearIndex(random *rand.Rand) error {
+// truncateSearchIndex corrupts the search index of a stopped server, because the index is not on the simulated disk.
+func (m *machine) truncateSearchIndex(random *rand.Rand) error {
 	m.cluster.logStep("  the search index of %v is cut short", m.server)
 	path := filepath.Join(m.server.dir, "search", "index.db")
 	err := errors.Join(os.RemoveAll(path+"-wal"), os.Truncate(path, 1+random.Int64N(4096)))
@@ -173,85 +180,86 @@ func (m *machine) tearIndex(random *rand.Rand) error {
 	return nil
 }
 
-func (c *machines) stallDisk(r *round) (func() error, error) {
+func (c *virtualCluster) stallDisk(r *round) (func() error, error) {
 	readsToo := r.random().IntN(2) == 0
-	return c.onEach(r, func(m *machine) func() bool {
-		return m.troubleDisk(&diskTrouble{stalls: true, readsToo: readsToo})
+	return c.beginOnEachVictim(r, func(m *machine) func() bool {
+		return m.beginDiskFault(&diskFault{stalls: true, affectsReads: readsToo})
 	})
 }
 
-func (c *machines) slowDisk(r *round) (func() error, error) {
+func (c *virtualCluster) slowDownDisk(r *round) (func() error, error) {
 	syncTime := between(r.random(), 10*time.Millisecond, 2*time.Second)
 	c.logStep("  a sync takes %v", syncTime)
-	return c.onEach(r, func(m *machine) func() bool { return m.troubleDisk(&diskTrouble{syncTime: syncTime}) })
+	return c.beginOnEachVictim(r, func(m *machine) func() bool { return m.beginDiskFault(&diskFault{extraSyncTime: syncTime}) })
 }
 
-// fillDisk leaves an amount on either side of each step of docs/reference/failures.md, or nothing.
-func (c *machines) fillDisk(r *round) (func() error, error) {
+// fillDisk fills the victims' disks. The space left is either zero or on one side of a threshold in
+// docs/reference/failures.md.
+func (c *virtualCluster) fillDisk(r *round) (func() error, error) {
 	free := []int64{0, 0, 100 << 10, 8 << 20, 40 << 20, 100 << 20}[r.random().IntN(6)]
 	c.logStep("  %d KiB are left", free>>10)
 	c.team.majorityDiskFull.Store(!r.keepsMajority)
 	c.team.someDiskFull.Store(true)
-	return c.onEach(r, func(m *machine) func() bool {
+	return c.beginOnEachVictim(r, func(m *machine) func() bool {
 		m.diskWasBad.Store(true)
 		m.disk.SetFree(free)
 		return func() bool {
-			status, err := c.statusOf(m.server) // one that waits for room does not answer
+			status, err := c.statusOf(m.server) // a server that is waiting for space doesn't respond
 			m.disk.SetFree(platter.Capacity)
 			return err != nil || status.GetFree() < platter.Capacity/2
 		}
 	})
 }
 
-func (c *machines) failDisk(r *round) (func() error, error) {
+func (c *virtualCluster) failDisk(r *round) (func() error, error) {
 	readsToo := r.random().IntN(2) == 0
-	return c.onEach(r, func(m *machine) func() bool {
+	return c.beginOnEachVictim(r, func(m *machine) func() bool {
 		m.diskWasBad.Store(true)
-		return m.troubleDisk(&diskTrouble{fails: true, readsToo: readsToo})
+		return m.beginDiskFault(&diskFault{fails: true, affectsReads: readsToo})
 	})
 }
 
-func (c *machines) slowLink(r *round) (func() error, error) {
+func (c *virtualCluster) slowDownLinks(r *round) (func() error, error) {
 	random := r.random()
 	slow := virtual.Link{Delay: between(random, 5*time.Millisecond, time.Second),
 		BytesPerSecond: 32 << 10 << random.IntN(10)}
 	c.logStep("  a packet takes %v, and a connection carries %d KiB a second", slow.Delay, slow.BytesPerSecond>>10)
 	c.shapeLinks(slow, func(from, to *virtual.Machine) bool {
-		return r.all || r.hits(c.partyOf(from)) || r.hits(c.partyOf(to))
+		return r.hitsAllServers || r.isVictim(c.endpointOf(from)) || r.isVictim(c.endpointOf(to))
 	})
-	return c.endShape(r), nil
+	return c.endNetworkFault(r), nil
 }
 
-func (c *machines) endShape(r *round) func() error {
+func (c *virtualCluster) endNetworkFault(r *round) func() error {
 	return func() error {
 		r.noEffect = !c.net.Shape(nil)
 		return nil
 	}
 }
 
-// newAddress starts servers again at other addresses. The other machines cache the old ones, at most
-// while the fault lasts.
-func (c *machines) newAddress(r *round) (func() error, error) {
+// changeAddresses restarts the victims at new IP addresses. Other machines cache the old addresses, at most until the
+// fault ends.
+func (c *virtualCluster) changeAddresses(r *round) (func() error, error) {
 	random := r.random()
 	cachedFor := func(*virtual.Machine) time.Duration { return time.Duration(random.Int64N(int64(r.minDuration))) }
-	return nothingToEnd, c.move(cachedFor, c.victims(r)...)
+	return noCleanup, c.restartAtNewAddresses(cachedFor, c.victims(r)...)
 }
 
-func (c *machines) move(cachedFor func(asker *virtual.Machine) time.Duration, servers ...*server) error {
+func (c *virtualCluster) restartAtNewAddresses(cachedFor func(asker *virtual.Machine) time.Duration, servers ...*server) error {
 	restart, err := c.stopServers(syscall.SIGTERM, servers...)
 	if err != nil {
 		return err
 	}
 	for _, v := range servers {
-		c.byServer[v].Renumber(cachedFor)
+		c.machineByServer[v].Renumber(cachedFor)
 	}
 	return restart()
 }
 
-func (c *machines) wrongClock(r *round) (func() error, error) {
+func (c *virtualCluster) skewClocks(r *round) (func() error, error) {
 	random := r.random()
 	ahead := 0
-	return c.onEach(r, func(m *machine) func() bool {
+	return c.beginOnEachVictim(r, func(m *machine) func() bool {
 		skew := between(random, time.Second, 1000*24*time.Hour).Round(time.Second) * time.Duration(2*random.IntN(2)-1)
 		c.logStep("  the clock of %v is off by %v", m.server, skew)
 		if skew > 0 {
@@ -260,23 +268,23 @@ func (c *machines) wrongClock(r *round) (func() error, error) {
 		if ahead > len(c.members())/2 {
 			c.team.scheduled.allowEarlyDelivery()
 		}
-		m.clockSkew.Store(skew.Milliseconds())
+		m.clockSkewMs.Store(skew.Milliseconds())
 		return func() bool {
-			m.clockSkew.Store(0)
+			m.clockSkewMs.Store(0)
 			return true
 		}
 	})
 }
 
-// stuckReader has a client stop reading from its sockets.
-func (c *machines) stuckReader(r *round) (func() error, error) {
-	stuck := c.device(r.client).Machine
+// stallClientReads makes a client stop reading from its sockets.
+func (c *virtualCluster) stallClientReads(r *round) (func() error, error) {
+	stuck := c.device(r.victimClient).Machine
 	c.shapeLinks(virtual.Link{State: virtual.Holding}, func(_, to *virtual.Machine) bool { return to == stuck })
-	return c.endShape(r), nil
+	return c.endNetworkFault(r), nil
 }
 
-// shapeLinks makes the chosen links so, and all others well.
-func (c *machines) shapeLinks(so virtual.Link, chosen func(from, to *virtual.Machine) bool) {
+// shapeLinks applies the given link properties to the chosen links, and makes all other links healthy.
+func (c *virtualCluster) shapeLinks(so virtual.Link, chosen func(from, to *virtual.Machine) bool) {
 	c.net.Shape(func(from, to *virtual.Machine) virtual.Link {
 		if chosen(from, to) {
 			return so
@@ -285,11 +293,11 @@ func (c *machines) shapeLinks(so virtual.Link, chosen func(from, to *virtual.Mac
 	})
 }
 
-// stuckUpload has a person's bytes stop in the middle of a large file. The upload must succeed once they go on.
-func (c *machines) stuckUpload(r *round) (func() error, error) {
+// stallUpload stalls a user's upload in the middle of a large file. The upload must succeed once the stall ends.
+func (c *virtualCluster) stallUpload(r *round) (func() error, error) {
 	const size = 3 << 20
 	random := r.random()
-	owner := c.team.people[slices.Index(names, r.client)]
+	owner := c.team.people[slices.Index(names, r.victimClient)]
 	twin := &person{team: c.team, name: owner.name, client: owner.client, random: random, textCount: 2e8 + random.IntN(1e8)}
 	laptop := c.device(owner.name).Machine
 	fromOwner := func(from, _ *virtual.Machine) bool { return from == laptop }
@@ -297,7 +305,7 @@ func (c *machines) stuckUpload(r *round) (func() error, error) {
 	uploaded, done := context.WithCancel(c.ctx)
 	c.team.done.Go(func() {
 		defer done()
-		if f := twin.uploadOf(size); f != nil {
+		if f := twin.uploadOfSize(size); f != nil {
 			twin.do(chat.DropFile{File: f.ID})
 		}
 	})
@@ -314,9 +322,9 @@ func (c *machines) stuckUpload(r *round) (func() error, error) {
 	}, err
 }
 
-// sleepingClient closes a laptop. Its sockets stay open, and nothing answers for them.
-func (c *machines) sleepingClient(r *round) (func() error, error) {
-	laptop := c.device(r.client)
+// suspendClientMachine simulates closing a laptop: the client's sockets stay open, but its machine stops responding.
+func (c *virtualCluster) suspendClientMachine(r *round) (func() error, error) {
+	laptop := c.device(r.victimClient)
 	laptop.SetDisconnected(true)
 	return func() error {
 		laptop.SetDisconnected(false)

@@ -19,10 +19,10 @@ import (
 
 // fault is one kind of injected fault. begin injects it and returns the function that ends it.
 type fault struct {
-	name   string
-	begin  func(*storm, *round) (end func() error, err error)
-	outage bool // users may get no responses during it
-	mild   bool // the victim still counts towards a majority
+	name           string
+	begin          func(*storm, *round) (end func() error, err error)
+	mayCauseOutage bool // users may get no responses during it
+	victimStaysUp  bool // the victim still counts towards a majority
 
 	// beginSecond injects a round's second fault. If it is nil, the second fault is a kill.
 	beginSecond func(r *round, other *server) (end func() error, err error)
@@ -35,33 +35,35 @@ const (
 
 var faults = []fault{
 	{name: "kill", begin: func(s *storm, r *round) (func() error, error) { return s.stopServers(syscall.SIGKILL, r.victim) }},
-	{name: "kill-all", outage: true, begin: func(s *storm, _ *round) (func() error, error) {
+	{name: "kill-all", mayCauseOutage: true, begin: func(s *storm, _ *round) (func() error, error) {
 		return s.stopServers(syscall.SIGKILL, s.members()...)
 	}},
 	{name: "stop", begin: func(s *storm, r *round) (func() error, error) { return s.stopServers(syscall.SIGTERM, r.victim) }},
 	{name: "freeze", begin: func(s *storm, r *round) (func() error, error) { return s.freeze(r.victim), nil }},
-	{name: "isolate", begin: partitionFault(func(r *round, from, to endpointID) bool { return r.hits(from) || r.hits(to) })},
+	{name: "isolate", begin: partitionFault(func(r *round, from, to endpointID) bool {
+		return r.isVictim(from) || r.isVictim(to)
+	})},
 	{name: "cut-peers", begin: partitionFault(func(r *round, from, to endpointID) bool {
-		return from != clients && to != clients && (r.hits(from) || r.hits(to))
+		return from != clients && to != clients && (r.isVictim(from) || r.isVictim(to))
 	})},
 	{name: "cut-link", begin: partitionFault(func(r *round, from, to endpointID) bool {
-		return (r.hits(from) && to == r.partner.endpointID()) || (r.hits(to) && from == r.partner.endpointID())
+		return (r.isVictim(from) && to == r.partner.endpointID()) || (r.isVictim(to) && from == r.partner.endpointID())
 	})},
 	{name: "cut-outgoing", begin: partitionFault(func(r *round, from, to endpointID) bool {
-		return r.hits(from) && (to != clients || r.clientsToo)
+		return r.isVictim(from) && (to != clients || r.affectsClients)
 	})},
 	{name: "cut-incoming", begin: partitionFault(func(r *round, from, to endpointID) bool {
-		return r.hits(to) && (from != clients || r.clientsToo)
+		return r.isVictim(to) && (from != clients || r.affectsClients)
 	})},
-	{name: "damage", mild: true, begin: (*storm).damage},
+	{name: "damage", victimStaysUp: true, begin: (*storm).corruptFileCopies},
 	{name: "replace-dead", begin: func(s *storm, r *round) (func() error, error) {
-		return s.awaitMembers, errors.Join(s.end(syscall.SIGKILL, r.victim), s.join(r.partner, r.victim))
+		return s.awaitMembers, errors.Join(s.signalAndWait(syscall.SIGKILL, r.victim), s.join(r.partner, r.victim))
 	}},
 	{name: "replace-running", begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, s.join(r.partner, r.victim)
 	}},
 	// Add two servers, because a single extra server would not become a voter.
-	{name: addFault, mild: true, begin: func(s *storm, r *round) (func() error, error) {
+	{name: addFault, victimStaysUp: true, begin: func(s *storm, r *round) (func() error, error) {
 		return s.awaitMembers, errors.Join(s.join(r.victim, nil), s.join(r.partner, nil))
 	}},
 	{name: removeFault, begin: func(s *storm, r *round) (func() error, error) {
@@ -79,7 +81,7 @@ func allFaults() (list []*fault) {
 // partitionFault returns a fault that holds back traffic in the directions for which blocks returns true.
 func partitionFault(blocks func(r *round, from, to endpointID) bool) func(*storm, *round) (func() error, error) {
 	return func(s *storm, r *round) (func() error, error) {
-		heal := s.cut(r, func(from, to endpointID) bool { return blocks(r, from, to) })
+		heal := s.partition(r, func(from, to endpointID) bool { return blocks(r, from, to) })
 		return func() error {
 			r.noEffect = !heal()
 			return nil
@@ -90,33 +92,33 @@ func partitionFault(blocks func(r *round, from, to endpointID) bool) func(*storm
 // round is one occurrence of a fault, with all of its random parameters. The seed selects servers by role, because it
 // does not control which server is the leader.
 type round struct {
-	fault       *fault
-	minDuration time.Duration // the fault lasts at least this long
-	leader      bool          // the victim is the leader
-	pickSeed    uint64        // seed for choosing the other servers
-	secondFault bool          // a second server also fails, so there may be no majority
-	clientsToo  bool          // a one-way partition also affects clients
-	// reset makes a partition end by breaking its connections. Otherwise the held data arrives late.
-	reset bool
+	fault          *fault
+	minDuration    time.Duration // the fault lasts at least this long
+	targetsLeader  bool          // the victim is the leader
+	pickSeed       uint64        // seed for choosing the other servers
+	secondFault    bool          // a second server also fails, so there may be no majority
+	affectsClients bool          // a one-way partition also affects clients
+	// resetsConnections makes a partition end by breaking its connections. Otherwise the held data arrives late.
+	resetsConnections bool
 
 	// These three fields are used only in virtual time.
-	all    bool   // the fault affects every server
-	brief  bool   // the fault ends on time, even if users have made no progress
-	client string // the user whose machine is affected; "" for a server fault
+	hitsAllServers bool   // the fault affects every server
+	endsOnTime     bool   // the fault ends on time, even if users have made no progress
+	victimClient   string // the user whose machine is affected; "" for a server fault
 
 	victim, partner *server // set when the round begins; equal only in a single-server cluster
 	keepsMajority   bool    // also set when the round begins
 	noEffect        bool
 }
 
-func (r *round) hits(p endpointID) bool { return p == r.victim.endpointID() }
+func (r *round) isVictim(p endpointID) bool { return p == r.victim.endpointID() }
 
 // leavesMajority reports whether a majority of a cluster of the given size keeps working throughout the round.
 func (r *round) leavesMajority(members int) bool {
 	switch {
-	case r.fault.mild:
+	case r.fault.victimStaysUp:
 		return true
-	case r.fault.outage || r.all || members == 1:
+	case r.fault.mayCauseOutage || r.hitsAllServers || members == 1:
 		return false
 	}
 	return !r.secondFault || (members == 5 && r.fault.name != removeFault)
@@ -124,10 +126,10 @@ func (r *round) leavesMajority(members int) bool {
 
 // targetName returns the name of the server or client that the round affects, or "all".
 func (r *round) targetName() string {
-	if r.all {
+	if r.hitsAllServers {
 		return "all"
 	}
-	return cmp.Or(r.client, r.victim.String())
+	return cmp.Or(r.victimClient, r.victim.String())
 }
 
 // schedule returns an endless sequence of rounds. Each pass contains every fault once, in a new order.
@@ -137,9 +139,9 @@ func schedule(seed uint64, kinds []*fault) iter.Seq[round] {
 		for pass := 0; ; pass++ {
 			for _, f := range shuffled(random, kinds) {
 				r := round{fault: f, minDuration: 100*time.Millisecond + time.Duration(random.Int64N(2000))*time.Millisecond,
-					leader:   random.IntN(3) > 0,
-					pickSeed: random.Uint64(), secondFault: random.IntN(4) == 0, clientsToo: random.IntN(2) == 0,
-					reset: random.IntN(2) == 0}
+					targetsLeader: random.IntN(3) > 0,
+					pickSeed:      random.Uint64(), secondFault: random.IntN(4) == 0, affectsClients: random.IntN(2) == 0,
+					resetsConnections: random.IntN(2) == 0}
 				if pass > 0 && random.IntN(10) == 0 {
 					// This is long enough for keepalives to close connections, and for the leader to stop retaining log
 					// entries for an absent server.
@@ -182,7 +184,7 @@ func (s *storm) runRound(r round) error {
 	}
 	switch {
 	case r.victim != nil: // preset by the file storage test
-	case r.leader:
+	case r.targetsLeader:
 		r.victim = leader
 	default:
 		r.victim = choose(leader)
@@ -232,13 +234,13 @@ func (s *storm) awaitAllProgress(when string) error {
 func (s *storm) holdFault(r *round, other *server, what string) error {
 	until := time.Now().Add(r.minDuration)
 	endSecond := func() error { return nil }
-	if r.secondFault && !r.fault.outage {
+	if r.secondFault && !r.fault.mayCauseOutage {
 		var err error
 		if endSecond, err = s.beginSecondFault(r, other); err != nil {
 			return err
 		}
 	}
-	if r.keepsMajority && !r.brief {
+	if r.keepsMajority && !r.endsOnTime {
 		if err := s.awaitAllProgress("during " + what); err != nil {
 			return err
 		}

@@ -63,9 +63,9 @@ func (c fileCopy) corrupt(turn int) error {
 	return errors.Join(err, file.Close())
 }
 
-// damage implements the "damage" fault. Clients download from the leader, so some of the corrupted copies are the
-// leader's.
-func (s *storm) damage(r *round) (end func() error, err error) {
+// corruptFileCopies implements the "damage" fault. Clients download from the leader, so some of the corrupted copies
+// are the leader's.
+func (s *storm) corruptFileCopies(r *round) (end func() error, err error) {
 	leader, err := s.leader()
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (s *storm) damage(r *round) (end func() error, err error) {
 		if err := s.downloadAll(spoiled); err != nil {
 			return err
 		}
-		return s.repair(spoiled)
+		return s.repairFileCopies(spoiled)
 	}, err
 }
 
@@ -107,12 +107,12 @@ func (s *storm) downloadAll(copies []fileCopy) error {
 	var done atomic.Int64
 	s.team.done.Go(func() {
 		for _, c := range copies {
-			c.by.download(c.sharedFile)
+			c.sender.download(c.sharedFile)
 			done.Add(1)
 		}
 	})
 	for i, c := range copies {
-		err := s.await(fmt.Sprintf("%s to download file %d", c.by.name, c.ID), func() error {
+		err := s.await(fmt.Sprintf("%s to download file %d", c.sender.name, c.ID), func() error {
 			if done.Load() <= int64(i) {
 				return errors.New("no server gives it")
 			}
@@ -125,9 +125,9 @@ func (s *storm) downloadAll(copies []fileCopy) error {
 	return nil
 }
 
-// repair waits until the corrupted copies are repaired, so that the next fault cannot destroy the last good copy. It
-// runs parleyd verify, because background scrubbing would take minutes to find copies that nobody reads.
-func (s *storm) repair(spoiled []fileCopy) error {
+// repairFileCopies waits until the corrupted copies are repaired, so that the next fault cannot destroy the last good
+// copy. It runs parleyd verify, because background scrubbing would take minutes to find copies that nobody reads.
+func (s *storm) repairFileCopies(spoiled []fileCopy) error {
 	verified := map[*server]bool{}
 	for _, c := range spoiled {
 		err := s.await("a repair", func() error {
@@ -194,7 +194,7 @@ func (s *storm) compareFiles() error {
 		if f.downloadedAtEnd.Load() {
 			read++
 		} else if f.isInDM() { // its sender may have left a room
-			return fmt.Errorf("file %d is in no message that %s has read", f.ID, f.by.name)
+			return fmt.Errorf("file %d is in no message that %s has read", f.ID, f.sender.name)
 		}
 	}
 	if read == 0 {

@@ -12,57 +12,58 @@ import (
 	"parley/realnet"
 )
 
-// This file implements the file storage test (--files), called the drill in the code. It follows a fixed plan of
-// faults, deletes no files, and ends with a backup and a restore.
+// This file implements the file storage test (--files). It follows a fixed plan of faults, deletes no files, and ends
+// with a backup and a restore.
 
-// drillPlan is the fault sequence, which replaces each of the three original servers. A victim of 0 means the leader.
-var drillPlan = []struct {
+// fileStoragePlan is the fault sequence, which replaces each of the three original servers. A victim of 0 means the
+// leader.
+var fileStoragePlan = []struct {
 	fault  string
 	victim int
 }{{"kill", 0}, {"replace-dead", 1}, {"kill", 0}, {"replace-running", 2}, {"kill-all", 0},
 	{"replace-dead", 3}, {"kill", 0}}
 
-// drillWorkload returns a workload that shares one file for each unit of due.
-func drillWorkload(due *atomic.Int64) []operation {
+// fileStorageWorkload returns a workload that shares one file for each unit of due.
+func fileStorageWorkload(due *atomic.Int64) []operation {
 	return []operation{{"share", 1, func(p *person) bool {
 		left := due.Load()
 		return left > 0 && due.CompareAndSwap(left, left-1) && p.share(p.randomUser(), 1)
 	}}}
 }
 
-// drill spreads the uploads across the plan's faults, and then corrupts a tenth of the files on one server.
-func (s *storm) drill() error {
+// runFileStorageTest spreads the uploads across the plan's faults, and then corrupts a tenth of the files on one server.
+func (s *storm) runFileStorageTest() error {
 	step := 0
 	begun := 0
 	for r := range schedule(s.Seed, allFaults()) { // supplies each round's other random parameters
-		if step == len(drillPlan) {
+		if step == len(fileStoragePlan) {
 			break
 		}
-		plan := drillPlan[step]
+		plan := fileStoragePlan[step]
 		r.fault = &faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == plan.fault })]
-		r.leader = true
+		r.targetsLeader = true
 		step++
 		if plan.victim != 0 {
 			r.victim = s.servers[plan.victim-1]
 		}
-		more := s.Files*step/len(drillPlan) - begun
+		more := s.Files*step/len(fileStoragePlan) - begun
 		s.team.uploadsDue.Add(int64(more))
-		if err := s.awaitShared(begun + more/10); err != nil {
+		if err := s.awaitSharedFiles(begun + more/10); err != nil {
 			return err
 		}
 		if err := s.runRound(r); err != nil {
 			return err
 		}
 		begun += more
-		if err := s.awaitShared(begun); err != nil {
+		if err := s.awaitSharedFiles(begun); err != nil {
 			return err
 		}
 		s.logStep("  %d files are acknowledged and sent; the members are %v", begun, s.members())
 	}
-	return s.damageLeader()
+	return s.corruptLeaderFiles()
 }
 
-func (s *storm) awaitShared(count int) error {
+func (s *storm) awaitSharedFiles(count int) error {
 	return s.await(fmt.Sprintf("%d files to be shared", count), func() error {
 		if n := len(s.team.filesInState(fileAttached)); n < count {
 			return fmt.Errorf("%d are", n)
@@ -71,7 +72,7 @@ func (s *storm) awaitShared(count int) error {
 	})
 }
 
-func (s *storm) damageLeader() error {
+func (s *storm) corruptLeaderFiles() error {
 	if err := s.awaitCopies(s.team.filesInState(fileAttached)); err != nil {
 		return err
 	}
@@ -89,7 +90,7 @@ func (s *storm) damageLeader() error {
 		return err
 	}
 	s.logStep("  %d of these files are downloaded, with the right bytes", len(half))
-	if err := s.repair(spoiled); err != nil {
+	if err := s.repairFileCopies(spoiled); err != nil {
 		return err
 	}
 	s.logStep("  after parleyd verify, all %d copies are right again", len(spoiled))
@@ -111,11 +112,11 @@ func (s *storm) backUp() error {
 
 // restore creates a new three-server cluster from the backup alone, and verifies all files there. The old cluster must
 // be stopped.
-func (s *processes) restore() (err error) {
-	next := &processes{program: s.program, serveFlags: s.serveFlags, net: newNetwork(s.fail)}
+func (s *processCluster) restore() (err error) {
+	next := &processCluster{program: s.program, serveFlags: s.serveFlags, net: newNetwork(s.fail)}
 	next.storm = &storm{Options: s.Options, platform: next, ctx: s.ctx, fail: s.fail,
 		dir: filepath.Join(s.dir, "restored"), out: s.out,
-		poll: s.poll, team: newTeam(s.ctx, nil, s.fail)}
+		pollInterval: s.pollInterval, team: newTeam(s.ctx, nil, s.fail)}
 	defer func() {
 		next.team.close()
 		next.close()
@@ -137,7 +138,7 @@ func (s *processes) restore() (err error) {
 	if err := next.awaitCopies(files); err != nil {
 		return err
 	}
-	if err := next.downloadAgain(files); err != nil {
+	if err := next.downloadFromRestoredCluster(files); err != nil {
 		return err
 	}
 	s.printStat("restored", "%s equal on the new %v; all downloaded there, with the right bytes and SHA-256",
@@ -145,9 +146,9 @@ func (s *processes) restore() (err error) {
 	return nil
 }
 
-// downloadAgain makes the senders download their files from this cluster, using the devices that they had in the old
-// one.
-func (s *storm) downloadAgain(files []*sharedFile) error {
+// downloadFromRestoredCluster makes the senders download their files from this cluster, using the devices that they had
+// in the old one.
+func (s *storm) downloadFromRestoredCluster(files []*sharedFile) error {
 	keys, err := realnet.ReadKeys(s.servers[0].dir)
 	if err != nil {
 		return err
@@ -159,9 +160,9 @@ func (s *storm) downloadAgain(files []*sharedFile) error {
 			return err
 		}
 		for _, f := range files {
-			if f.by.name == name {
+			if f.sender.name == name {
 				copies = append(copies,
-					fileCopy{sharedFile: &sharedFile{File: f.File, seed: f.seed, by: p, message: f.message}})
+					fileCopy{sharedFile: &sharedFile{File: f.File, seed: f.seed, sender: p, message: f.message}})
 			}
 		}
 	}

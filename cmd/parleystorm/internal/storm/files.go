@@ -25,7 +25,7 @@ import (
 type sharedFile struct {
 	chat.File
 	seed    uint64 // generates the file's content
-	by      *person
+	sender  *person
 	message message
 
 	state           atomic.Int32
@@ -53,11 +53,11 @@ func (f *sharedFile) isInDM() bool { return !chat.IsRoom(f.message.to) }
 // fileWorkload runs concurrently with each user's chat workload. It is separate because
 // a transfer can take seconds to fail over from an unresponsive server, and messages must not wait for that.
 var fileWorkload = []operation{
-	{"share", 10, (*person).shareSome},
-	{"download", 12, (*person).downloadSome},
+	{"share", 10, (*person).shareRandomFiles},
+	{"download", 12, (*person).downloadRandomFile},
 	{"edit-shared", 1, func(p *person) bool {
 		m, ok := p.messageWithFiles()
-		return ok && p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()})
+		return ok && p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.uniqueText()})
 	}},
 	{"take-back", 3, (*person).deleteSharedMessage},
 	{"drop-upload", 1, func(p *person) bool { f := p.upload(); return f != nil && p.do(chat.DropFile{File: f.ID}) }},
@@ -83,12 +83,12 @@ func (p *person) upload() *sharedFile {
 	if p.random.IntN(40) == 0 {
 		size += 1<<20 + p.random.Int64N(2<<20)
 	}
-	return p.uploadOf(size)
+	return p.uploadOfSize(size)
 }
 
-func (p *person) uploadOf(size int64) *sharedFile {
-	f := &sharedFile{seed: p.random.Uint64(), by: p}
-	u := client.Upload{Name: p.text() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)),
+func (p *person) uploadOfSize(size int64) *sharedFile {
+	f := &sharedFile{seed: p.random.Uint64(), sender: p}
+	u := client.Upload{Name: p.uniqueText() + ".bin", Size: size, Content: bytes.NewReader(contentOf(f.seed, size)),
 		Key: f.seed | 1}
 	err := p.retryTransfer(func() (err error) {
 		f.File, err = p.transport().Upload(p.ctx, u)
@@ -127,8 +127,8 @@ func (t *team) isTransient(err error) bool {
 	return isTemporary
 }
 
-func (p *person) shareSome() bool {
-	if len(p.sent) >= maxShared {
+func (p *person) shareRandomFiles() bool {
+	if len(p.sentMessages) >= maxShared {
 		p.deleteSharedMessage()
 		return false
 	}
@@ -142,7 +142,7 @@ func (p *person) shareSome() bool {
 // share uploads count files and sends them in one message.
 func (p *person) share(to string, count int) bool {
 	var files []*sharedFile
-	send := chat.Send{To: to, Body: p.text()}
+	send := chat.Send{To: to, Body: p.uniqueText()}
 	for range count {
 		f := p.upload()
 		if f == nil {
@@ -165,15 +165,15 @@ func (p *person) share(to string, count int) bool {
 	for _, f := range files {
 		f.message = m
 	}
-	p.sent = append(p.sent, m)
+	p.sentMessages = append(p.sentMessages, m)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.shared = append(p.shared, files...)
+	p.sharedFiles = append(p.sharedFiles, files...)
 	p.filesAt[messageKey{m.in.ID, m.seq}] = files
 	return true
 }
 
-func (p *person) messageWithFiles() (m message, ok bool) { return p.message(), len(p.sent) > 0 }
+func (p *person) messageWithFiles() (m message, ok bool) { return p.message(), len(p.sentMessages) > 0 }
 
 func (t *team) filesOf(at messageKey) []*sharedFile {
 	t.mu.Lock()
@@ -185,7 +185,7 @@ func (t *team) filesOf(at messageKey) []*sharedFile {
 func (t *team) filesInState(fate int32) []*sharedFile {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(t.shared), func(f *sharedFile) bool { return f.state.Load() != fate })
+	return slices.DeleteFunc(slices.Clone(t.sharedFiles), func(f *sharedFile) bool { return f.state.Load() != fate })
 }
 
 func (p *person) deleteSharedMessage() bool {
@@ -199,7 +199,7 @@ func (p *person) deleteSharedMessage() bool {
 		}
 	}
 	// If the Unsend is rejected, the message is kept permanently.
-	p.sent = slices.DeleteFunc(p.sent, func(other message) bool { return other == m })
+	p.sentMessages = slices.DeleteFunc(p.sentMessages, func(other message) bool { return other == m })
 	decide(fileDeleting)
 	if !p.do(chat.Unsend{In: m.in, Seq: m.seq}) {
 		decide(fileAttached)
@@ -209,10 +209,10 @@ func (p *person) deleteSharedMessage() bool {
 	return true
 }
 
-// downloadSome downloads a random file, which may be deleted or inaccessible to this user.
-func (p *person) downloadSome() bool {
+// downloadRandomFile downloads a random file, which may be deleted or inaccessible to this user.
+func (p *person) downloadRandomFile() bool {
 	p.mu.Lock()
-	list := p.shared // append-only, so safe to read without the lock
+	list := p.sharedFiles // append-only, so safe to read without the lock
 	p.mu.Unlock()
 	if p.random.IntN(2) == 0 {
 		list = list[max(0, len(list)-10):]
@@ -231,14 +231,14 @@ func (p *person) download(f *sharedFile) bool {
 		return err
 	})
 	if wrong := f.checkDownload(p.name, wasTakenBack, got.Bytes(), err); wrong != nil {
-		p.failf("the download of file %d, which %s has sent to %s, %w", f.ID, f.by.name, f.message.to, wrong)
+		p.failf("the download of file %d, which %s has sent to %s, %w", f.ID, f.sender.name, f.message.to, wrong)
 		return false
 	}
 	return err == nil
 }
 
 func (f *sharedFile) checkDownload(reader string, wasTakenBack bool, got []byte, err error) error {
-	party := reader == f.by.name || reader == f.message.to
+	party := reader == f.sender.name || reader == f.message.to
 	if refusal, ok := errors.AsType[*client.FileError](err); ok && refusal.Code == string(chat.NoSuchFile) {
 		if f.isInDM() && party && f.state.Load() == fileAttached {
 			return fmt.Errorf("is refused with %s", refusal.Code)

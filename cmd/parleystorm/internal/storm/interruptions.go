@@ -17,7 +17,7 @@ import (
 // A random fault rarely hits the few milliseconds in which a download is half done or a command is being forwarded, so
 // the connections round ends with faults that wait for those moments.
 
-func (c *machines) interruptRequests(r *round) error {
+func (c *virtualCluster) interruptRequests(r *round) error {
 	leader, err := c.leader()
 	if err != nil {
 		return err
@@ -26,16 +26,16 @@ func (c *machines) interruptRequests(r *round) error {
 	if err != nil {
 		return err
 	}
-	defer o.exit()
+	defer o.shutDown()
 	return c.awaitCall("interrupted requests", func() {
 		c.interruptDownload(o)
 		if r.pickSeed%3 == 0 && len(c.members()) > 1 {
-			c.interruptForwarding(o, c.byServer[leader].Machine)
+			c.interruptForwarding(o, c.machineByServer[leader].Machine)
 		}
 	})
 }
 
-func (c *machines) resetOutsiders() {
+func (c *virtualCluster) resetOutsiders() {
 	for _, conn := range c.net.Established() {
 		if conn.Dialer() == c.device(outsidersDevice).Process {
 			conn.Reset(virtual.BothEnds)
@@ -44,8 +44,8 @@ func (c *machines) resetOutsiders() {
 }
 
 // interruptDownload resets the connection after the first bytes, so the client must resume.
-func (c *machines) interruptDownload(o *outsider) {
-	f := o.uploadOf(2 << 20)
+func (c *virtualCluster) interruptDownload(o *unrecordedClient) {
+	f := o.uploadOfSize(2 << 20)
 	if f == nil {
 		return
 	}
@@ -65,7 +65,7 @@ func (c *machines) interruptDownload(o *outsider) {
 
 // interruptForwarding cuts a client off from the leader, and resets the connections on which followers forward its
 // commands. The client gives up soon after each reset, and must never report a wrong outcome.
-func (c *machines) interruptForwarding(o *outsider, leader *virtual.Machine) {
+func (c *virtualCluster) interruptForwarding(o *unrecordedClient, leader *virtual.Machine) {
 	c.logStep("  forwarded commands are interrupted")
 	laptop := c.device(outsidersDevice).Machine
 	c.shapeLinks(virtual.Link{State: virtual.Dropping}, func(from, to *virtual.Machine) bool {
@@ -74,18 +74,18 @@ func (c *machines) interruptForwarding(o *outsider, leader *virtual.Machine) {
 	defer c.net.Shape(nil)
 	c.resetOutsiders()
 	c.team.setPace(leisurely)
-	defer c.team.setPace(brisk)
-	o.sleep(time.Second) // the servers' own links are back
+	defer c.team.setPace(activePace)
+	o.sleep(time.Second) // wait until the links between servers are back
 	earlier := c.net.Established()
-	r := &roamer{person: o.person, c: c, outcomes: map[string]bool{}}
+	r := &flakyClient{person: o.person, c: c, wasAppliedByText: map[string]bool{}}
 	for range 10 {
-		o.send(o.name, o.text())
+		o.send(o.name, o.uniqueText())
 		began := time.Now()
-		o.send(o.name, o.text())
+		o.send(o.name, o.uniqueText())
 		after := time.Duration(o.random.Int64N(int64(time.Since(began)) + 1))
 		reset := time.AfterFunc(after, func() {
 			for _, conn := range c.net.Established() {
-				isFromPeer := conn.Listener().Machine() == leader && c.partyOf(conn.Dialer().Machine()) != clients
+				isFromPeer := conn.Listener().Machine() == leader && c.endpointOf(conn.Dialer().Machine()) != clients
 				if isFromPeer && !slices.Contains(earlier, conn) {
 					conn.Reset(virtual.DialerEnd)
 				}

@@ -13,31 +13,32 @@ import (
 	"time"
 )
 
-// The check nothingLeaks. When all clients have left and a calm time has passed, no server may hold more than one did
-// before the first client came. Which server leads has changed by then, so each is compared with the most that any had.
+// This file implements the check nothingLeaks. Some time after all clients have left, no server may hold more resources
+// than before the first client connected. The leader may have changed by then, so the baseline is the maximum over all
+// servers.
 
-// calmFor lets the timeouts of connections pass. The longest is that of a follower to the leader: its stream ends after
-// an idle minute, and the leader closes the connection two minutes later.
-const calmFor = 5 * time.Minute
+// leakSettleTime is long enough for idle connections to time out. The slowest is a follower's connection to the leader:
+// its stream ends after an idle minute, and the leader closes the connection two minutes later.
+const leakSettleTime = 5 * time.Minute
 
-// processLabel marks the goroutines of one run of a server. Those that they start inherit it.
+// processLabel is the pprof label that marks the goroutines of one server process. New goroutines inherit it.
 const processLabel = "process"
 
-func (v *server) processName() string { return fmt.Sprint(v, "/", v.starts.Load()) }
+func (v *server) processName() string { return fmt.Sprint(v, "/", v.startCount.Load()) }
 
-// holdings counts what a server holds, by what it is.
-type holdings map[string]int64
+// resourceCounts counts a server's resources, such as goroutines, sockets and files, by description.
+type resourceCounts map[string]int64
 
-// calmHoldings returns the most of each thing that a member holds.
-func (c *machines) calmHoldings() (holdings, error) {
+// baselineResources returns, for each resource, the highest count on any member of the idle cluster.
+func (c *virtualCluster) baselineResources() (resourceCounts, error) {
 	if err := c.pause(2 * time.Second); err != nil { // new servers finish their first jobs
 		return nil, err
 	}
-	most := holdings{}
+	most := resourceCounts{}
 	for _, v := range c.members() {
-		held, err := c.holdingsOf(v)
+		held, err := c.resourcesOf(v)
 		if err == nil {
-			err = c.addDiskHoldings(v, held)
+			err = c.addDiskResources(v, held)
 		}
 		if err != nil {
 			return nil, err
@@ -49,43 +50,45 @@ func (c *machines) calmHoldings() (holdings, error) {
 	return most, nil
 }
 
-func (c *machines) holdingsOf(v *server) (holdings, error) {
+func (c *virtualCluster) resourcesOf(v *server) (resourceCounts, error) {
 	held := goroutinesOf(v.processName())
 	if len(held) == 0 {
 		return nil, notRunError{fmt.Errorf("no goroutine has the label of %v, so leaks cannot be seen", v)}
 	}
-	for name, n := range c.byServer[v].Connections() {
+	for name, n := range c.machineByServer[v].Connections() {
 		if !strings.HasSuffix(name, domain) {
 			held["sockets of clients"] += int64(n)
 		}
 	}
-	maps.Copy(held, c.byServer[v].memoryHoldings())
+	maps.Copy(held, c.machineByServer[v].memoryResources())
 	status, err := c.statusOf(v)
 	held["sessions"] = int64(status.GetSessions())
 	held["feeds"] = int64(status.GetFeeds())
 	held["connections that count as clients"] = int64(status.GetConnections())
 	held["bytes for clients"] = status.GetHeldBytes()
-	time.Sleep(time.Second) // the question's own connection ends
+	time.Sleep(time.Second) // let the status request's own connection close
 	return held, err
 }
 
-// checkLeaks is for a cluster whose clients have all left.
-func (c *machines) checkLeaks(before holdings) error {
+// checkLeaks waits until no server holds more resources than before, and fails if that takes too long. All clients must
+// have left.
+func (c *virtualCluster) checkLeaks(before resourceCounts) error {
 	calm := time.Now()
 	c.watchers.Wait()
-	onDisk := func(v *server) (holdings, error) {
-		held := holdings{}
-		return held, c.addDiskHoldings(v, held)
+	onDisk := func(v *server) (resourceCounts, error) {
+		held := resourceCounts{}
+		return held, c.addDiskResources(v, held)
 	}
-	for _, count := range []func(*server) (holdings, error){c.holdingsOf, onDisk} {
-		if err := c.awaitBaseline(before, calm.Add(calmFor), count); err != nil {
+	for _, count := range []func(*server) (resourceCounts, error){c.resourcesOf, onDisk} {
+		if err := c.awaitBaseline(before, calm.Add(leakSettleTime), count); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *machines) awaitBaseline(before holdings, deadline time.Time, count func(*server) (holdings, error)) error {
+func (c *virtualCluster) awaitBaseline(before resourceCounts, deadline time.Time,
+	count func(*server) (resourceCounts, error)) error {
 	for {
 		var excess []string
 		for _, v := range c.members() {
@@ -93,14 +96,14 @@ func (c *machines) awaitBaseline(before holdings, deadline time.Time, count func
 			if err != nil {
 				return err
 			}
-			excess = append(excess, held.beyond(before, v.String())...)
+			excess = append(excess, held.describeExcess(before, v.String())...)
 		}
 		if len(excess) == 0 {
 			return c.check()
 		}
 		if time.Now().After(deadline) {
 			return checkError{nothingLeaks, fmt.Errorf("%v after the last client has left,\n  %s",
-				calmFor, strings.Join(excess, "\n  "))}
+				leakSettleTime, strings.Join(excess, "\n  "))}
 		}
 		if err := c.pause(10 * time.Second); err != nil {
 			return err
@@ -108,12 +111,13 @@ func (c *machines) awaitBaseline(before holdings, deadline time.Time, count func
 	}
 }
 
-// beyond describes each thing of which there is more than before.
-func (h holdings) beyond(before holdings, holder string) (excess []string) {
+// describeExcess describes each resource whose count is higher than before.
+func (h resourceCounts) describeExcess(before resourceCounts, holder string) (excess []string) {
 	for _, what := range slices.Sorted(maps.Keys(h)) {
 		allowed := before[what]
 		if strings.HasPrefix(what, "goroutines in google.golang.org/grpc") {
-			// beside its two links to a peer, a server may keep a connection for files and one for forwarding
+			// In addition to its two links to a peer, a server may keep one connection for files and one for
+			// forwarding.
 			allowed *= 2
 		}
 		if h[what] > allowed {
@@ -126,12 +130,12 @@ func (h holdings) beyond(before holdings, holder string) (excess []string) {
 var stackFrame = regexp.MustCompile(`(?m)^#\t0x\w+\t(\S+)\+0x`)
 
 // goroutinesOf counts the goroutines of a process, by the function that each was started for.
-func goroutinesOf(process string) holdings {
+func goroutinesOf(process string) resourceCounts {
 	var profile strings.Builder
-	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder takes everything
+	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // writing to a Builder can't fail
 	_, stacks, _ := strings.Cut(profile.String(), "\n")
 	label := fmt.Sprintf("%q:%q", processLabel, process)
-	count := holdings{}
+	count := resourceCounts{}
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		if !strings.Contains(stack, label) {
 			continue

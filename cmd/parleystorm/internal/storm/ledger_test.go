@@ -16,7 +16,7 @@ import (
 
 // A copy must have each message once, with the text that it had at the copy's position.
 func TestLedgerCompare(t *testing.T) {
-	var l ledger
+	var l messageLedger
 	for i, command := range []chat.Command{
 		chat.Send{Body: "@bob first"}, chat.Edit{Body: "second"}, chat.Unsend{},
 	} {
@@ -36,9 +36,9 @@ func TestLedgerCompare(t *testing.T) {
 		{20, "first second", `"first" 1 times, want 0`},
 		{30, "second", `"second" 1 times, want 0`},
 	} {
-		s := &snapshot{position: c.position, texts: map[string]int{}}
+		s := &backupContents{position: c.position, countByText: map[string]int{}}
 		for text := range strings.FieldsSeq(c.texts) {
-			s.texts[text]++
+			s.countByText[text]++
 		}
 		if got := fmt.Sprint(l.compare(s, nil)); !strings.Contains(got, c.want) {
 			t.Errorf("%q at position %d: got %s, want %s", c.texts, c.position, got, c.want)

@@ -11,7 +11,7 @@ import (
 	"parley/realnet/wire"
 )
 
-// The checks of a degraded run.
+// This file checks that a cluster makes progress during a degraded run.
 
 const slowIsNotDown = "slow is not down"
 
@@ -31,24 +31,24 @@ func livenessError(format string, args ...any) error {
 // requireSteady waits for a steady period and for a lagging server to catch up. Elections and late responses are
 // allowed only while the cluster adapts.
 func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
-	k := d.conditions
+	k := d.degradedConditions
 	began := time.Now()
 	firstTerm := d.term
 	since := began
-	probes := slices.DeleteFunc(slices.Clone(d.probes), func(p *probe) bool { return d.isFull.Load() && !p.readOnly })
+	probes := slices.DeleteFunc(slices.Clone(d.probes), func(p *probe) bool { return d.areDisksFull.Load() && !p.readOnly })
 	done := make([]int, len(probes))
 	for time.Since(since) < steadyFor || slices.Min(done) < steadyOperations || d.catchUp != nil {
-		if err := d.pause(max(2*time.Second, k.exchange())); err != nil {
+		if err := d.pause(max(2*time.Second, k.timeToReplicate())); err != nil {
 			return err
 		}
 		problem := d.leadershipProblem()
 		isRerouting := false
 		for i, p := range probes {
-			n, took := p.collect()
+			n, took := p.takeStats()
 			done[i] += n
-			switch limit := p.requests * k.timeToRespond(); {
+			switch limit := p.requestsPerOperation * k.timeToRespond(); {
 			case took <= limit:
-			case p.pinned && time.Now().Before(d.reroutedBy):
+			case p.cannotFailOver && time.Now().Before(d.reroutedBy):
 				isRerouting = true
 			default:
 				problem = errors.Join(problem,
@@ -59,8 +59,8 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 			return err
 		}
 		switch elapsed := time.Since(began).Round(time.Second); {
-		case d.term-firstTerm > k.mostElections():
-			return livenessError("%d elections in %v, limit %d", d.term-firstTerm, elapsed, k.mostElections())
+		case d.term-firstTerm > k.maxElections():
+			return livenessError("%d elections in %v, limit %d", d.term-firstTerm, elapsed, k.maxElections())
 		case problem != nil && elapsed > adaptWithin:
 			return livenessError("not steady after %v: %w", elapsed, problem)
 		case problem != nil || isRerouting:
@@ -69,7 +69,7 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 		}
 	}
 	d.logStep("  steady after %v (limit %v) and %d elections (limit %d)", since.Sub(began).Round(time.Second),
-		adaptWithin.Round(time.Second), d.term-firstTerm, k.mostElections())
+		adaptWithin.Round(time.Second), d.term-firstTerm, k.maxElections())
 	return nil
 }
 
@@ -77,35 +77,35 @@ func (d *degradedRun) requireSteady(adaptWithin time.Duration) error {
 // for the new leader.
 func (d *degradedRun) leadershipProblem() error {
 	term := d.term
-	if d.lead != nil && d.leads(d.lead) && d.term == term {
+	if d.lastLeader != nil && d.isStillLeader(d.lastLeader) && d.term == term {
 		return nil
 	}
-	d.lead = nil
+	d.lastLeader = nil
 	for _, v := range d.members() {
-		if d.leads(v) {
-			d.lead = v
+		if d.isStillLeader(v) {
+			d.lastLeader = v
 		}
 	}
-	if d.lead == nil {
+	if d.lastLeader == nil {
 		return fmt.Errorf("no leader in term %d", d.term)
 	}
-	return fmt.Errorf("%v is the new leader in term %d", d.lead, d.term)
+	return fmt.Errorf("%v is the new leader in term %d", d.lastLeader, d.term)
 }
 
-func (d *degradedRun) leads(v *server) bool {
-	if !d.runs(v) {
+func (d *degradedRun) isStillLeader(v *server) bool {
+	if !d.isRunning(v) {
 		return false
 	}
 	status, err := d.statusOf(v)
 	return err == nil && status.GetRole() == wire.Role_ROLE_LEADER && status.GetTerm() == d.term
 }
 
-// catchUp tracks a server that needs a snapshot.
-type catchUp struct {
+// snapshotCatchUp tracks a server that needs a snapshot.
+type snapshotCatchUp struct {
 	*machine
-	began    time.Time
-	received int    // bytes, when it began
-	goal     uint64 // the leader's commit index at the previous check
+	began                time.Time
+	bytesReceivedAtStart int    // bytes that the machine had received before the transfer
+	targetIndex          uint64 // the leader's commit index at the previous check
 }
 
 // checkCatchUp requires the lagging server to reach the leader in time, and the snapshot to cross the link about once.
@@ -116,20 +116,20 @@ func (d *degradedRun) checkCatchUp() error {
 		return nil
 	}
 	elapsed := time.Since(u.began).Round(time.Second)
-	received := u.Received() - u.received
+	received := u.Received() - u.bytesReceivedAtStart
 	status, _ := d.statusOf(u.server) // a server that does not respond has not caught up
 	isWasteful := received > 2*bulkSize+otherTraffic*int(elapsed.Seconds())
 	switch limit := d.timeToStart() + d.timeToCatchUp(bulkSize); {
 	case isWasteful || elapsed > limit:
 		return livenessError("catch-up: %v has received %d bytes in %v (limit %v) for a snapshot of about %d",
 			u.server, received, elapsed, limit, bulkSize)
-	case u.goal != 0 && status.GetApplied() >= u.goal:
+	case u.targetIndex != 0 && status.GetApplied() >= u.targetIndex:
 		d.logStep("  %v has caught up after %v (limit %v) and %d bytes",
 			u.server, elapsed, limit.Round(time.Second), received)
 		d.catchUp = nil
-	case d.lead != nil:
-		status, _ = d.statusOf(d.lead) // without a goal, the next check asks again
-		u.goal = status.GetCommit()
+	case d.lastLeader != nil:
+		status, _ = d.statusOf(d.lastLeader) // without a goal, the next check asks again
+		u.targetIndex = status.GetCommit()
 	}
 	return nil
 }
@@ -149,20 +149,20 @@ func (d *degradedRun) requireFastFailover() error {
 		return err
 	}
 	for _, p := range d.probes {
-		p.collect()
+		p.takeStats()
 	}
 	const limit = 2 * healthyFailover // allows for one split vote
 	if err := d.pause(limit); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(d.members(), d.leads) {
+	if !slices.ContainsFunc(d.members(), d.isStillLeader) {
 		return livenessError("a minute after the slow period, replacing %v takes more than %v", old, limit)
 	}
 	if err := d.pause(answerWithin + longestProbePause); err != nil {
 		return err
 	}
 	for _, p := range d.probes {
-		if _, took := p.collect(); took > answerWithin {
+		if _, took := p.takeStats(); took > answerWithin {
 			return livenessError("a minute after the slow period, %s takes %v during a failover", p.name, took)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 
 // members returns the cluster's servers, excluding those that are removed or being removed.
 func (s *storm) members() []*server {
-	return slices.DeleteFunc(slices.Clone(s.servers), func(v *server) bool { return v.leaving })
+	return slices.DeleteFunc(slices.Clone(s.servers), func(v *server) bool { return v.isRemoved })
 }
 
 // newServer allocates a directory and addresses for a server. Servers join one at a time, so their IDs are sequential.
@@ -33,15 +33,15 @@ func (s *storm) newServer() (*server, error) {
 	return v, nil
 }
 
-// initOpen returns the arguments that initialise a cluster without passwords or rate limits.
-func initOpen(first *server) []string {
+// openInitArgs returns the arguments that initialise a cluster without passwords or rate limits.
+func openInitArgs(first *server) []string {
 	return []string{"init", "--advertise", first.advertised,
 		"--auth", "open", "--registration", "open", "--login-policy", "exclusive", "--send-rate", "0",
 		"--max-queue", "1000000"}
 }
 
-// bootstrap creates a cluster of three servers, or of one if s.single is set. begin returns the arguments that create
-// the first server.
+// bootstrap creates a cluster of three servers, or of one if s.hasOneServer is set. begin returns the arguments that
+// create the first server.
 func (s *storm) bootstrap(begin func(first *server) []string) error {
 	first, err := s.newServer()
 	if err != nil {
@@ -54,7 +54,7 @@ func (s *storm) bootstrap(begin func(first *server) []string) error {
 	if err := s.start(first); err != nil {
 		return err
 	}
-	if _, err := s.leader(); err != nil || s.single {
+	if _, err := s.leader(); err != nil || s.hasOneServer {
 		return err
 	}
 	for range 2 {
@@ -89,7 +89,7 @@ func (s *storm) operate(at *server, stdin string, args ...string) (stdout string
 func (s *storm) join(member, old *server) error {
 	invite := []string{"invite", "server"}
 	if old != nil {
-		old.leaving = true
+		old.isRemoved = true
 		invite = append(invite, "--instead-of", old.String())
 	}
 	token, err := s.operate(member, "", invite...)
@@ -117,8 +117,8 @@ func (s *storm) join(member, old *server) error {
 }
 
 func (s *storm) remove(a, b *server) error {
-	a.leaving = true
-	b.leaving = true
+	a.isRemoved = true
+	b.isRemoved = true
 	_, err := s.operate(s.members()[0], "", "members", "remove", a.String(), b.String())
 	return err
 }
@@ -128,7 +128,7 @@ func (s *storm) awaitMembers() error {
 	want := fmt.Sprint(s.members())
 	return s.await("the voters to be "+want, func() error {
 		for _, v := range s.servers {
-			if v.leaving && s.runs(v) {
+			if v.isRemoved && s.isRunning(v) {
 				return fmt.Errorf("%v still runs", v)
 			}
 		}

@@ -24,17 +24,17 @@ const clients endpointID = 0
 // network runs a TCP proxy at each server's advertised address. A partition ("cut") silently holds back data, like a
 // broken cable. The proxies do not decrypt.
 type network struct {
-	fail     func(error)
-	accepted atomic.Int64
-	done     sync.WaitGroup
+	fail          func(error)
+	acceptedCount atomic.Int64
+	done          sync.WaitGroup
 
-	mu        sync.Mutex
-	changed   *sync.Cond // signalled when blocks changes or a connection closes
-	listeners map[endpointID]net.Listener
-	pids      map[endpointID]int
-	conns     map[*connection]bool           // open connections
-	blocks    func(from, to endpointID) bool // nil if there is no partition
-	held      bool                           // the current partition has held back data
+	mu          sync.Mutex
+	changed     *sync.Cond // signalled when blocks changes or a connection closes
+	listeners   map[endpointID]net.Listener
+	pids        map[endpointID]int
+	conns       map[*connection]bool           // open connections
+	isBlocked   func(from, to endpointID) bool // nil if there is no partition
+	hasHeldData bool                           // the current partition has held back data
 }
 
 // connection is a proxied connection.
@@ -95,8 +95,8 @@ func (n *network) close() {
 func (n *network) cut(blocks func(from, to endpointID) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.blocks = blocks
-	n.held = false
+	n.isBlocked = blocks
+	n.hasHeldData = false
 }
 
 // heal ends the partition and reports whether it held back any data. With reset, the affected connections are closed
@@ -105,13 +105,13 @@ func (n *network) heal(reset bool) (held bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for c := range n.conns {
-		if reset && (n.blocks(c.from, c.to) || n.blocks(c.to, c.from)) {
+		if reset && (n.isBlocked(c.from, c.to) || n.isBlocked(c.to, c.from)) {
 			n.drop(c)
 		}
 	}
-	n.blocks = nil
+	n.isBlocked = nil
 	n.changed.Broadcast()
-	return n.held
+	return n.hasHeldData
 }
 
 // drop closes a connection. The caller holds the lock.
@@ -150,7 +150,7 @@ func (n *network) copy(c *connection, from, to endpointID, source, sink net.Conn
 	for first := source == c.in; ; first = false {
 		size, err := source.Read(buffer)
 		if first && size > 0 {
-			n.accepted.Add(1)
+			n.acceptedCount.Add(1)
 			if buffer[0] != tlsHandshake {
 				n.fail(fmt.Errorf("a connection to n%d is in clear text: %.30q", to, buffer[:size]))
 			}
@@ -168,8 +168,8 @@ func (n *network) copy(c *connection, from, to endpointID, source, sink net.Conn
 func (n *network) waitUntilUnblocked(c *connection, from, to endpointID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for n.conns[c] && n.blocks != nil && n.blocks(from, to) {
-		n.held = true
+	for n.conns[c] && n.isBlocked != nil && n.isBlocked(from, to) {
+		n.hasHeldData = true
 		n.changed.Wait()
 	}
 	return n.conns[c]

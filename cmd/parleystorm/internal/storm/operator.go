@@ -18,10 +18,10 @@ import (
 	"parley/internal/sys/bounded"
 )
 
-// The rounds in which an operator works on a cluster that is in use, by the manual.
+// This file has the rounds in which an operator follows the manual to maintain a cluster that is in use.
 
 // restartAll follows docs/operating/servers.md: each server stops as soon as it may.
-func (c *machines) restartAll(*round) (func() error, error) {
+func (c *virtualCluster) restartAll(*round) (func() error, error) {
 	for _, v := range c.members() {
 		if _, err := c.parleydAt(v, "", "status", "--can-stop", "--wait", "2m", "--data", v.dir); err != nil {
 			return nil, fmt.Errorf("a server may not stop in a cluster that is well: %w", err)
@@ -34,14 +34,14 @@ func (c *machines) restartAll(*round) (func() error, error) {
 			return nil, err
 		}
 	}
-	return nothingToEnd, nil
+	return noCleanup, nil
 }
 
-// shrink removes one server, which leaves an even number of voters, and stops as many of those as status allows. It
-// then adds a server again.
-func (c *machines) shrink(r *round) (func() error, error) {
-	r.victim.leaving = true
-	if err := inOrder(c.command(r.partner, "members", "remove", r.victim.String()), c.awaitMembers); err != nil {
+// shrinkCluster removes one server, which leaves an even number of voters, and stops as many of those as status allows.
+// It then adds a server again.
+func (c *virtualCluster) shrinkCluster(r *round) (func() error, error) {
+	r.victim.isRemoved = true
+	if err := inOrder(c.commandStep(r.partner, "members", "remove", r.victim.String()), c.awaitMembers); err != nil {
 		return nil, err
 	}
 	c.updateClients()
@@ -50,8 +50,8 @@ func (c *machines) shrink(r *round) (func() error, error) {
 }
 
 // stopWhileAllowed asks --can-stop about each server in turn, and requires progress after every stop that it allows.
-func (c *machines) stopWhileAllowed() error {
-	check := verdictCheck{machines: c, random: c.injected.random}
+func (c *virtualCluster) stopWhileAllowed() error {
+	check := verdictCheck{virtualCluster: c, random: c.injected.random}
 	var restarts []func() error
 	for _, v := range c.members() {
 		if _, refusal := c.parleydAt(v, "", "status", "--can-stop", "--data", v.dir); refusal != nil {
@@ -71,19 +71,20 @@ func (c *machines) stopWhileAllowed() error {
 	return inOrder(append(restarts, c.awaitCleanStatus)...)
 }
 
-// rollout does what Kubernetes does with the chart: a new pod has a new address, and the next one stops as soon as that
-// is ready. Only the servers cache the old address, because clients come through a Service.
-func (c *machines) rollout(r *round) (func() error, error) {
+// rollingUpdate simulates a Kubernetes rolling update of the Helm chart: each pod restarts at a new address, and the
+// next one stops as soon as that pod is ready. Only the servers cache the old address, because clients connect through
+// a Service.
+func (c *virtualCluster) rollingUpdate(r *round) (func() error, error) {
 	random := r.random()
 	cachedFor := func(asker *virtual.Machine) time.Duration {
 		cached := time.Duration(random.Int64N(int64(r.minDuration)))
-		if c.partyOf(asker) == clients {
+		if c.endpointOf(asker) == clients {
 			return 0
 		}
 		return cached
 	}
 	for _, v := range c.members() {
-		if err := c.move(cachedFor, v); err != nil {
+		if err := c.restartAtNewAddresses(cachedFor, v); err != nil {
 			return nil, err
 		}
 		if err := c.await(fmt.Sprintf("%v to be ready", v), func() error { return c.askReadiness(v) }); err != nil {
@@ -91,23 +92,23 @@ func (c *machines) rollout(r *round) (func() error, error) {
 		}
 		c.logStep("  %v is ready at its new address", v)
 	}
-	return nothingToEnd, nil
+	return noCleanup, nil
 }
 
-// askReadiness is the chart's probe, from the pod's own node.
-func (c *machines) askReadiness(v *server) error {
+// askReadiness sends the Helm chart's readiness probe from the server's own machine.
+func (c *virtualCluster) askReadiness(v *server) error {
 	return c.probe(v, "https", webPort+"/readyz?reachable")
 }
 
-func (c *machines) askMonitor(v *server, path string) error {
+func (c *virtualCluster) askMonitor(v *server, path string) error {
 	return c.probe(v, "http", metricsPort+path)
 }
 
 // probe returns nil if a port of the server answers a request from its own machine with 200.
-func (c *machines) probe(v *server, scheme, portAndPath string) error {
-	m := c.byServer[v]
-	transport := &http.Transport{DialContext: m.shell.DialContext, DisableKeepAlives: true,
-		TLSClientConfig: &tls.Config{RootCAs: c.trusted}}
+func (c *virtualCluster) probe(v *server, scheme, portAndPath string) error {
+	m := c.machineByServer[v]
+	transport := &http.Transport{DialContext: m.operatorProcess.DialContext, DisableKeepAlives: true,
+		TLSClientConfig: &tls.Config{RootCAs: c.trustedCerts}}
 	client := http.Client{Transport: transport, Timeout: 4 * time.Second}
 	answer, err := client.Get(scheme + "://" + m.Name + portAndPath)
 	if err != nil {
@@ -120,40 +121,41 @@ func (c *machines) probe(v *server, scheme, portAndPath string) error {
 	return nil
 }
 
-// chores are commands that must work at the first try. FILE stands for a new file, and SERVER for the round's partner.
-var chores = []string{
+// routineCommands lists operator commands that must succeed at the first attempt. FILE stands for a new file, and
+// SERVER for a server other than the victim.
+var routineCommands = []string{
 	"lead SERVER", "verify", "health", "members", "set", "retention", "files", "invite", "invite list",
 	"bot list", "room list",
 	"user list", "user devices ann", "backup create FILE --unencrypted", "backup verify FILE",
 	"export FILE.zip --private",
 }
 
-func (c *machines) doChores(r *round) (func() error, error) {
+func (c *virtualCluster) runRoutineCommands(r *round) (func() error, error) {
 	dir, err := os.MkdirTemp(c.dir, "chores")
 	if err != nil {
 		return nil, notRunError{err}
 	}
 	fill := strings.NewReplacer("SERVER", r.partner.String(), "FILE", filepath.Join(dir, "backup"))
-	for _, chore := range chores {
+	for _, chore := range routineCommands {
 		args := strings.Fields(chore)
 		for i := range args {
 			args[i] = fill.Replace(args[i])
 		}
 		_, err := c.parleydAt(r.victim, "", append(args, "--data", r.victim.dir)...)
 		if err != nil && chore == "verify" {
-			err = c.verifyAgain(r.victim, err)
+			err = c.retryVerify(r.victim, err)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("an operator's command fails in a cluster that is well: %w", err)
 		}
 	}
-	return nothingToEnd, errors.Join(c.askMonitor(r.victim, "/metrics"), c.askMonitor(r.victim, "/healthz"))
+	return noCleanup, errors.Join(c.askMonitor(r.victim, "/metrics"), c.askMonitor(r.victim, "/healthz"))
 }
 
-// verifyAgain excuses a failed parleyd verify on a running server if it only reported files that the server was still
-// fetching, because only a majority must have a new file. Those files must arrive, and the server must not discover
-// that a copy which it had counted on is gone.
-func (c *machines) verifyAgain(v *server, failure error) error {
+// retryVerify handles a failed parleyd verify on a running server. The failure is acceptable if it only lists files
+// that the server was still fetching, because a new file need only be on a majority. Those files must then arrive, and
+// the server must not have lost a copy that it already had.
+func (c *virtualCluster) retryVerify(v *server, failure error) error {
 	const longestFetchBackoff = 15 * time.Second
 	missing := regexp.MustCompile(`corrupt or missing: file (\d+)\n`).FindAllStringSubmatch(failure.Error(), -1)
 	if len(missing) == 0 {
@@ -176,43 +178,43 @@ func (c *machines) verifyAgain(v *server, failure error) error {
 	return nil
 }
 
-// whileStopped stops a server, checks its data as an operator would, and has it changed. It returns what starts the
-// server again.
-func (c *machines) whileStopped(v *server, change func() error) (restart func() error, err error) {
+// whileStopped stops a server, verifies its data as an operator would, and calls change. It returns a function that
+// restarts the server.
+func (c *virtualCluster) whileStopped(v *server, change func() error) (restart func() error, err error) {
 	if restart, err = c.stopServers(syscall.SIGTERM, v); err != nil {
 		return nil, err
 	}
 	for _, args := range [][]string{{"verify", "--deep"}, {"log", "inspect"}} {
 		_, err := c.parleydAt(v, "", append(args, "--data", v.dir)...)
-		if err != nil && !onlyLacksFiles(err) {
+		if err != nil && !isOnlyMissingFiles(err) {
 			return nil, fmt.Errorf("the data of a server that was well does not pass: %w", err)
 		}
 	}
-	defer c.byServer[v].forgetDisk()
+	defer c.machineByServer[v].reloadDiskAtNextStart()
 	return restart, change()
 }
 
-// onlyLacksFiles says that verify has found nothing but files that the server has not fetched yet. Only a majority must
-// have a new one.
-func onlyLacksFiles(err error) bool {
+// isOnlyMissingFiles reports whether parleyd verify failed only because of files that the server has not fetched yet. A
+// new file need only be on a majority.
+func isOnlyMissingFiles(err error) bool {
 	text := err.Error()
 	noneIsDamaged := strings.Count(text, ": file ") == strings.Count(text, "no copy was found")
 	return noneIsDamaged && strings.Contains(text, "the database is intact, but is missing")
 }
 
-// condemn has a server discard its data, which it must fetch again.
-func (c *machines) condemn(r *round) (func() error, error) {
+// discardServerData makes a server discard its data, which it must then fetch from its peers.
+func (c *virtualCluster) discardServerData(r *round) (func() error, error) {
 	return c.whileStopped(r.victim, func() error {
 		_, err := c.operate(r.victim, "", "condemn")
 		return err
 	})
 }
 
-// rot changes a bit of a database. A quarter of the changes hit the file header.
-func (c *machines) rot(r *round) (func() error, error) {
+// flipDatabaseBit flips one bit in a server's database. A quarter of the flips hit the file header.
+func (c *virtualCluster) flipDatabaseBit(r *round) (func() error, error) {
 	const headerSize = 100
-	m := c.byServer[r.victim]
-	before := r.victim.countInLog(foundDamage)
+	m := c.machineByServer[r.victim]
+	before := r.victim.countInLog(corruptionLogText)
 	restart, err := c.whileStopped(r.victim, func() error {
 		path := filepath.Join(m.storeDir(), "node.db")
 		content, err := bounded.ReadFile(path, bounded.Journal)
@@ -226,7 +228,7 @@ func (c *machines) rot(r *round) (func() error, error) {
 		}
 		c.logStep("  bit %d of byte %d", r.pickSeed%8, at)
 		content[at] ^= 1 << (r.pickSeed % 8)
-		m.wasRotten.Store(true)
+		m.wasCorrupted.Store(true)
 		return os.WriteFile(path, content, 0o600)
 	})
 	return func() error {
@@ -234,21 +236,21 @@ func (c *machines) rot(r *round) (func() error, error) {
 			return err
 		}
 		err := c.replaceUnlessItStarts(r.victim, r.partner)
-		r.noEffect = !r.victim.leaving && r.victim.countInLog(foundDamage) == before // the bit was not in use
+		r.noEffect = !r.victim.isRemoved && r.victim.countInLog(corruptionLogText) == before // the bit was not in use
 		return err
 	}, err
 }
 
-// replaceUnlessItStarts follows the hint of a server whose damage cannot be repaired, because it may have
-// forgotten its vote.
-func (c *machines) replaceUnlessItStarts(v, member *server) error {
+// replaceUnlessItStarts replaces a server that refuses to start, as its error message advises. Such a server can't
+// repair its corruption, because it may have lost its vote.
+func (c *virtualCluster) replaceUnlessItStarts(v, member *server) error {
 	err := c.await(fmt.Sprintf("%v to start or to give up", v), func() (err error) {
-		if c.runs(v) {
+		if c.isRunning(v) {
 			_, err = c.statusOf(v)
 		}
 		return err
 	})
-	if err != nil || c.runs(v) {
+	if err != nil || c.isRunning(v) {
 		return err
 	}
 	c.logStep("  %v cannot repair its data, and the operator replaces it", v)
@@ -258,9 +260,9 @@ func (c *machines) replaceUnlessItStarts(v, member *server) error {
 	return c.awaitMembers()
 }
 
-const foundDamage = "stored data is corrupt"
+const corruptionLogText = "stored data is corrupt"
 
 func (v *server) countInLog(text string) int {
-	log, _ := bounded.ReadFile(v.logPath(), bounded.Journal) // without it, the fault counts as one without effect
+	log, _ := bounded.ReadFile(v.logPath(), bounded.Journal) // on error, the fault counts as having had no effect
 	return strings.Count(string(log), text)
 }

@@ -6,14 +6,14 @@ import "time"
 
 // pace scales the users' think time between operations. Only the virtual-time test slows them down.
 type pace struct {
-	slowness time.Duration
-	over     chan struct{} // closed when the pace changes
+	thinkMultiplier time.Duration
+	changed         chan struct{} // closed when the pace changes
 }
 
 // setPace sets the think time multiplier and wakes the users who are waiting in think.
 func (t *team) setPace(slowness time.Duration) {
 	if old := t.pace.Swap(&pace{slowness, make(chan struct{})}); old != nil {
-		close(old.over)
+		close(old.changed)
 	}
 }
 
@@ -21,8 +21,8 @@ func (t *team) setPace(slowness time.Duration) {
 func (t *team) think(d time.Duration) bool {
 	pace := t.pace.Load()
 	select {
-	case <-time.After(d * pace.slowness):
-	case <-pace.over:
+	case <-time.After(d * pace.thinkMultiplier):
+	case <-pace.changed:
 	case <-t.ctx.Done():
 	}
 	return t.ctx.Err() == nil

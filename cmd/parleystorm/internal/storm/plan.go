@@ -13,61 +13,61 @@ import (
 	"parley/cmd/parleystorm/internal/socketbot"
 )
 
-// Plan is all that a seed chooses in virtual time.
+// Plan holds everything that a seed determines about a run in virtual time.
 type Plan struct {
-	linkDelay  time.Duration // of a link that is well
-	syncTime   time.Duration // of a disk that is well
-	purgeAfter time.Duration // a short one keeps the log short, so that servers need snapshots
-	logsInputs bool          // servers run with --diary
-	ballast    int64         // bytes; 0: 1 MiB
-	single     bool          // the cluster starts with one server instead of three
-	backups    *backupPlan   // nil: none are scheduled
-	rounds     []plannedRound
+	linkDelay      time.Duration // one-way delay of a healthy link
+	syncTime       time.Duration // duration of a sync on a healthy disk
+	purgeAfter     time.Duration // a short delay compacts the log, so that servers need snapshots
+	logsInputs     bool          // servers run with --diary
+	ballastBytes   int64         // bytes; 0: 1 MiB
+	isSingleServer bool          // the cluster starts with one server instead of three
+	backups        *backupPlan   // nil: none are scheduled
+	rounds         []plannedRound
 
 	damagesBackups bool // see BackupDamagePlan
 
-	// A test may have a script in place of the team and the rounds.
-	script      func(*machines) error
-	begins      time.Time // zero: firstDate
-	scriptLasts time.Duration
+	// script, if set, runs instead of the users' workload and the rounds.
+	script         func(*virtualCluster) error
+	startTime      time.Time // zero: firstDate
+	scriptDuration time.Duration
 }
 
 type plannedRound struct {
 	round
-	kind       kind
-	overlap    *kind         // the second fault, unless that is a kill
-	aftershock time.Duration // a server crashes so long after the fault's end, while the cluster recovers; 0: none does
+	kind             faultKind
+	overlappingFault *faultKind    // the second fault; nil if there is none or it is a kill
+	crashAfterEnd    time.Duration // if not 0, a server crashes this long after the fault ends
 }
 
-// length is how long the faults last together.
-func (p Plan) length() (sum time.Duration) {
+// totalDuration returns the total duration of the plan's faults and script.
+func (p Plan) totalDuration() (sum time.Duration) {
 	for _, r := range p.rounds {
 		sum += r.minDuration
 	}
-	return sum + p.scriptLasts
+	return sum + p.scriptDuration
 }
 
 const (
-	mostKinds = 4 // of one seed. Few kinds meet more often than many (Groce et al., Swarm Testing, 2012)
-	night     = 9 * time.Hour
+	maxKindsPerSeed = 4 // with few kinds, each pair occurs more often (Groce et al., Swarm Testing, 2012)
+	longestFault    = 9 * time.Hour
 )
 
-func isDegraded(k kind) bool { return k.name == degradedFault }
+func isDegraded(k faultKind) bool { return k.name == degradedFault }
 
-// isSeparateRun is true of the kinds that have a cluster of their own instead of a round.
-func isSeparateRun(k kind) bool { return isDegraded(k) || k.name == backupDamage }
+// isSeparateRun reports whether a kind runs on its own cluster instead of as a round.
+func isSeparateRun(k faultKind) bool { return isDegraded(k) || k.name == backupDamage }
 
-func findKind(kinds []kind, name string) (k kind, found bool) {
-	if i := slices.IndexFunc(kinds, func(k kind) bool { return k.name == name }); i >= 0 {
+func findKind(kinds []faultKind, name string) (k faultKind, found bool) {
+	if i := slices.IndexFunc(kinds, func(k faultKind) bool { return k.name == name }); i >= 0 {
 		return kinds[i], true
 	}
-	return kind{}, false
+	return faultKind{}, false
 }
 
 // DrawPlans returns a seed's runs: one with rounds of faults, one with a degraded majority and one with damaged
 // backups, if kinds selects them. backupRounds is the pattern for BackupDamagePlan.
 func DrawPlans(seed uint64, kinds Kinds, backupRounds string) (plans []Plan) {
-	if slices.ContainsFunc(kinds, func(k kind) bool { return !isSeparateRun(k) }) {
+	if slices.ContainsFunc(kinds, func(k faultKind) bool { return !isSeparateRun(k) }) {
 		plans = append(plans, drawPlan(seed, kinds))
 	}
 	if slices.ContainsFunc(kinds, isDegraded) {
@@ -79,36 +79,36 @@ func DrawPlans(seed uint64, kinds Kinds, backupRounds string) (plans []Plan) {
 	return plans
 }
 
-// RestingPlan has no faults. Its clients rest for an hour, and each acts about once a minute.
+// RestingPlan returns a plan without faults, in which each client acts about once a minute for an hour.
 func RestingPlan() Plan {
-	rest := kind{fault: fault{name: "rest"}, ownBegin: func(*machines, *round) (func() error, error) {
-		return nothingToEnd, nil
+	rest := faultKind{fault: fault{name: "rest"}, beginVirtual: func(*virtualCluster, *round) (func() error, error) {
+		return noCleanup, nil
 	}}
 	return Plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 30 * time.Second,
 		rounds: []plannedRound{{round: round{minDuration: time.Hour}, kind: rest}}}
 }
 
-// drawPlan gives each of a few kinds one round or more.
-func drawPlan(seed uint64, kinds []kind) Plan {
+// drawPlan picks a few kinds of fault at random, and returns a plan with at least one round of each.
+func drawPlan(seed uint64, kinds []faultKind) Plan {
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{
-		linkDelay:  between(random, 100*time.Microsecond, 5*time.Millisecond),
-		syncTime:   between(random, 100*time.Microsecond, 10*time.Millisecond),
-		purgeAfter: between(random, 2*time.Second, 30*time.Second).Round(time.Second),
-		logsInputs: random.IntN(10) == 0,
-		single:     isSingle(seed, kinds),
+		linkDelay:      between(random, 100*time.Microsecond, 5*time.Millisecond),
+		syncTime:       between(random, 100*time.Microsecond, 10*time.Millisecond),
+		purgeAfter:     between(random, 2*time.Second, 30*time.Second).Round(time.Second),
+		logsInputs:     random.IntN(10) == 0,
+		isSingleServer: isSingleServerSeed(seed, kinds),
 	}
 	hasContinuousBackup := isContinuous(seed, kinds)
-	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k kind) bool {
-		return k.name == singleServer || k.name == continuousBackup || (p.single && slices.Contains(needsPeers, k.name))
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k faultKind) bool {
+		return k.name == singleServer || k.name == continuousBackup || (p.isSingleServer && slices.Contains(needsPeers, k.name))
 	})
-	isRemove := func(k kind) bool { return k.name == removeFault }
-	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // it follows add
+	isRemove := func(k faultKind) bool { return k.name == removeFault }
+	drawn := slices.DeleteFunc(slices.Clone(kinds), isRemove) // a removal only follows an addition
 	drawn = slices.DeleteFunc(drawn, isSeparateRun)
 	drawn = slices.DeleteFunc(drawn, breaksConnections)
 	drawn = slices.DeleteFunc(drawn, isProcedure)
 	random.Shuffle(len(drawn), func(i, j int) { drawn[i], drawn[j] = drawn[j], drawn[i] })
-	drawn = drawn[:min(len(drawn), 2+random.IntN(mostKinds-1))]
+	drawn = drawn[:min(len(drawn), 2+random.IntN(maxKindsPerSeed-1))]
 	for range random.IntN(3) * min(len(drawn), 1) {
 		drawn = append(drawn, drawn[random.IntN(len(drawn))])
 	}
@@ -127,63 +127,64 @@ func drawPlan(seed uint64, kinds []kind) Plan {
 		p.rounds = append(p.rounds, drawRound(random, remove))
 	}
 	for i := range p.rounds {
-		p.rounds[i].drawOverlap(kinds)
+		p.rounds[i].drawOverlappingFault(kinds)
 	}
 	p.addConnectionsRound(seed, kinds)
 	p.addProcedures(seed, kinds)
 	p.addRareRound(seed, kinds)
-	if p.single {
-		p.fitToSingle(random, kinds)
+	if p.isSingleServer {
+		p.adaptToSingleServer(random, kinds)
 	}
-	if hasContinuousBackup && p.length() <= longestScheduledRun {
+	if hasContinuousBackup && p.totalDuration() <= longestScheduledRun {
 		p.addContinuousBackup(seed)
 	}
 	return p
 }
 
-// addRareRound has seeds take turns at two situations that 30 random draws often miss: replacing a dead server, and a
-// bot that is offline long enough to get a backlog and miss clicks.
-func (p *Plan) addRareRound(seed uint64, kinds []kind) {
+// addRareRound adds, in some seeds, one of two situations that 30 random plans often miss: replacing a dead server, or
+// a bot that is offline long enough to get a backlog and miss clicks.
+func (p *Plan) addRareRound(seed uint64, kinds []faultKind) {
 	k, isDue := findKind(kinds, map[uint64]string{7: "replace-dead", 15: "sleep"}[seed%16])
 	if !isDue {
 		return
 	}
-	r := plannedRound{kind: k, round: round{minDuration: briskFor, brief: true, pickSeed: seed}}
+	r := plannedRound{kind: k, round: round{minDuration: activePaceFor, endsOnTime: true, pickSeed: seed}}
 	if k.target == oneClient {
-		r.client = botName
-		r.minDuration = briskFor + socketbot.ToldWithin
-		r.brief = false
+		r.victimClient = botName
+		r.minDuration = activePaceFor + socketbot.ToldWithin
+		r.endsOnTime = false
 	}
 	p.rounds = slices.Insert(p.rounds, 0, r)
 }
 
-func drawRound(random *rand.Rand, k kind) plannedRound {
+func drawRound(random *rand.Rand, k faultKind) plannedRound {
 	r := plannedRound{kind: k}
 	if random.IntN(4) == 0 {
-		r.aftershock = between(random, time.Millisecond, 5*time.Second)
+		r.crashAfterEnd = between(random, time.Millisecond, 5*time.Second)
 	}
-	r.round = round{minDuration: drawLength(random, k.longest), leader: random.IntN(3) > 0, pickSeed: random.Uint64(),
-		clientsToo: random.IntN(2) == 0, reset: random.IntN(2) == 0}
-	r.brief = r.minDuration < 3*answerWithin
+	r.round = round{minDuration: drawFaultDuration(random, k.maxDuration), targetsLeader: random.IntN(3) > 0,
+		pickSeed:       random.Uint64(),
+		affectsClients: random.IntN(2) == 0, resetsConnections: random.IntN(2) == 0}
+	r.endsOnTime = r.minDuration < 3*answerWithin
 	switch k.target {
 	case oneServer:
 		r.secondFault = random.IntN(5) == 0
 	case someServers:
-		r.all = random.IntN(3) == 0
+		r.hitsAllServers = random.IntN(3) == 0
 	case oneClient:
-		r.client = clientNames()[random.IntN(len(clientNames()))]
+		r.victimClient = clientNames()[random.IntN(len(clientNames()))]
 	case onePerson:
-		r.client = names[random.IntN(len(names))]
+		r.victimClient = names[random.IntN(len(names))]
 	}
-	if k.target != oneServer && k.target != theCluster && !r.all {
+	if k.target != oneServer && k.target != theCluster && !r.hitsAllServers {
 		r.secondFault = r.pickSeed%5 == 0 // another draw would change the later rounds of existing seeds
 	}
 	return r
 }
 
-// lengths says how many faults of 1,000 last how long. Most are about as long as Parley's timeouts, and
-// hours cost the most.
-var lengths = []struct {
+// faultDurations is the distribution of fault durations, in shares of 1,000. Most faults last about as long as Parley's
+// timeouts. Faults of hours are rare, because they cost the most CPU time.
+var faultDurations = []struct {
 	share    int
 	from, to time.Duration
 }{
@@ -191,34 +192,34 @@ var lengths = []struct {
 	{580, time.Second, time.Minute},
 	{195, time.Minute, 10 * time.Minute},
 	{20, 10 * time.Minute, time.Hour},
-	{5, time.Hour, night},
+	{5, time.Hour, longestFault},
 }
 
-// drawLength draws again while the result is above longest, unless that is 0.
-func drawLength(random *rand.Rand, longest time.Duration) time.Duration {
+// drawFaultDuration returns a random fault duration of at most longest, or of any length if longest is 0.
+func drawFaultDuration(random *rand.Rand, longest time.Duration) time.Duration {
 	for {
 		n := random.IntN(1000)
 		i := 0
-		for ; n >= lengths[i].share; i++ {
-			n -= lengths[i].share
+		for ; n >= faultDurations[i].share; i++ {
+			n -= faultDurations[i].share
 		}
-		if d := between(random, lengths[i].from, lengths[i].to); longest == 0 || d <= longest {
+		if d := between(random, faultDurations[i].from, faultDurations[i].to); longest == 0 || d <= longest {
 			return d
 		}
 	}
 }
 
-// between draws so that each order of magnitude is as likely, and keeps two or three digits.
+// between returns a log-uniform random duration in a range, rounded to two or three significant digits.
 func between(random *rand.Rand, from, to time.Duration) time.Duration {
 	d := float64(from) * math.Pow(float64(to)/float64(from), random.Float64())
 	return time.Duration(d).Round(time.Duration(math.Pow(10, math.Floor(math.Log10(d))-1)))
 }
 
 // Kinds is a selection of the faults and procedures for virtual time.
-type Kinds []kind
+type Kinds []faultKind
 
-// ChooseKinds returns the kinds with these names, or all that are not off. A leading plus adds the names to those,
-// and a leading minus removes them.
+// ChooseKinds returns the kinds in a comma-separated list of names, or the default kinds if the list is empty. A
+// leading plus adds the names to the defaults, and a leading minus removes them.
 func ChooseKinds(list string) (Kinds, error) {
 	all := allKinds()
 	var known []string
@@ -234,17 +235,17 @@ func ChooseKinds(list string) (Kinds, error) {
 		}
 	}
 	for i := range all {
-		all[i].named = slices.Contains(wanted, all[i].name)
+		all[i].isNamedInFlag = slices.Contains(wanted, all[i].name)
 	}
 	withDefaults = withDefaults || len(wanted) == 0
 	if !withDefaults && slices.Contains(wanted, addFault) != slices.Contains(wanted, removeFault) {
 		return nil, fmt.Errorf("-faults needs both %s and %s, or neither: one undoes the other", addFault, removeFault)
 	}
-	return slices.DeleteFunc(all, func(k kind) bool {
+	return slices.DeleteFunc(all, func(k faultKind) bool {
 		if excludes {
-			return k.off != "" || slices.Contains(wanted, k.name)
+			return k.disabledForBug != "" || slices.Contains(wanted, k.name)
 		}
-		isDefault := withDefaults && k.off == ""
+		isDefault := withDefaults && k.disabledForBug == ""
 		return !isDefault && !slices.Contains(wanted, k.name)
 	}), nil
 }

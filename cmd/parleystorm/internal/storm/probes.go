@@ -18,45 +18,45 @@ import (
 
 // probe repeats one operation through a real client. Together, the probes are the light workload of a degraded run.
 type probe struct {
-	name     string
-	requests time.Duration // how many consecutive requests the operation needs
-	readOnly bool
-	pinned   bool // it cannot move to another server
-	do       func() (succeeded bool)
+	name                 string
+	requestsPerOperation time.Duration // how many consecutive requests the operation needs
+	readOnly             bool
+	cannotFailOver       bool // it cannot move to another server
+	do                   func() (succeeded bool)
 
-	mu      sync.Mutex
-	pending time.Time     // when the current operation began; zero between operations
-	slowest time.Duration // since the last call of collect
-	done    int           // likewise
+	mu           sync.Mutex
+	pendingSince time.Time     // when the current operation began; zero between operations
+	slowest      time.Duration // since the last call of takeStats
+	completed    int           // likewise
 }
 
 const longestProbePause = 4 * time.Second
 
-// collect returns the operations completed since the last call, and the highest latency, including that
+// takeStats returns the operations completed since the last call, and the highest latency, including that
 // of a pending operation.
-func (p *probe) collect() (done int, slowest time.Duration) {
+func (p *probe) takeStats() (done int, slowest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	done = p.done
+	done = p.completed
 	slowest = p.slowest
-	if !p.pending.IsZero() {
-		slowest = max(slowest, time.Since(p.pending))
+	if !p.pendingSince.IsZero() {
+		slowest = max(slowest, time.Since(p.pendingSince))
 	}
-	p.done = 0
+	p.completed = 0
 	p.slowest = 0
 	return done, slowest
 }
 
 func (p *probe) runOnce() (succeeded bool) {
 	p.mu.Lock()
-	p.pending = time.Now()
+	p.pendingSince = time.Now()
 	p.mu.Unlock()
 	succeeded = p.do()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.slowest = max(p.slowest, time.Since(p.pending))
-	p.pending = time.Time{}
-	p.done++
+	p.slowest = max(p.slowest, time.Since(p.pendingSince))
+	p.pendingSince = time.Time{}
+	p.completed++
 	return succeeded
 }
 
@@ -92,14 +92,14 @@ func (d *degradedRun) startProbes() error {
 	sender := d.team.people[0]
 	reader := d.team.people[1]
 	uploader := d.team.people[2]
-	d.startProbe(sender, &probe{name: "a send", requests: 1, do: func() bool {
-		return sender.send(chat.General, sender.text())
+	d.startProbe(sender, &probe{name: "a send", requestsPerOperation: 1, do: func() bool {
+		return sender.send(chat.General, sender.uniqueText())
 	}})
-	d.startProbe(reader, &probe{name: "a read", requests: 1, readOnly: true, do: func() bool {
+	d.startProbe(reader, &probe{name: "a read", requestsPerOperation: 1, readOnly: true, do: func() bool {
 		return reader.ask(replica.History{With: chat.General, Latest: true, Limit: 3})
 	}})
-	d.startProbe(uploader, &probe{name: "an upload", requests: 4, do: func() bool {
-		f := uploader.uploadOf(2000)
+	d.startProbe(uploader, &probe{name: "an upload", requestsPerOperation: 4, do: func() bool {
+		f := uploader.uploadOfSize(2000)
 		return f != nil && uploader.do(chat.DropFile{File: f.ID})
 	}})
 	if err := d.probeFeed(d.team.people[3]); err != nil {
@@ -108,7 +108,7 @@ func (d *degradedRun) startProbes() error {
 	if err := d.probeWebhook(d.team.people[4]); err != nil {
 		return err
 	}
-	return d.probeTab()
+	return d.probeBrowserTab()
 }
 
 func (d *degradedRun) probeFeed(p *person) error {
@@ -117,14 +117,14 @@ func (d *degradedRun) probeFeed(p *person) error {
 		return err
 	}
 	p.done.Go(func() { p.readFeed(feed) })
-	d.startProbe(p, &probe{name: "a send with a feed event", requests: 2, do: p.sendAndReceive})
+	d.startProbe(p, &probe{name: "a send with a feed event", requestsPerOperation: 2, do: p.sendAndReceive})
 	return nil
 }
 
 // sendAndReceive sends a message, and waits until the user's feed has advanced.
 func (p *person) sendAndReceive() bool {
 	before := p.lastEvent.Load()
-	sent := p.send(chat.General, p.text())
+	sent := p.send(chat.General, p.uniqueText())
 	for sent && p.lastEvent.Load() == before && p.sleep(100*time.Millisecond) {
 	}
 	return sent
@@ -155,21 +155,22 @@ func (d *degradedRun) probeWebhook(p *person) error {
 			}
 		}
 	}
-	d.startProbe(p, &probe{name: "a webhook post", requests: 3, pinned: true, do: func() bool {
+	d.startProbe(p, &probe{name: "a webhook post", requestsPerOperation: 3, cannotFailOver: true, do: func() bool {
 		return p.post(deliver)
 	}})
 	return nil
 }
 
-func (d *degradedRun) probeTab() error {
-	u := &pageUser{person: &person{team: d.team, name: pageNames[0], random: rand.New(rand.NewPCG(d.Seed, 'p'))}}
-	browser, err := u.signIn(d.machines, true)
+func (d *degradedRun) probeBrowserTab() error {
+	u := &browserUser{person: &person{team: d.team, name: pageNames[0], random: rand.New(rand.NewPCG(d.Seed, 'p'))}}
+	browser, err := u.signIn(d.virtualCluster, true)
 	if err != nil {
 		return checkError{slowIsNotDown, fmt.Errorf("%s: %w", u.name, err)}
 	}
 	u.page = browser
 	u.done.Go(func() { u.failf("%w", browser.Run()) })
-	d.startProbe(u.person, &probe{name: "a send with a feed event in a browser tab", requests: 2, do: u.sendAndReceive})
+	d.startProbe(u.person, &probe{name: "a send with a feed event in a browser tab", requestsPerOperation: 2,
+		do: u.sendAndReceive})
 	return d.awaitCall("the tab's first event", func() {
 		for u.lastEvent.Load() == 0 && u.sleep(time.Second) {
 		}
@@ -188,7 +189,7 @@ func (d *degradedRun) forEachUser(what string, do func(*person)) error {
 }
 
 // awaitCall limits how long a blocking call may take. The call must return when the team stops.
-func (c *machines) awaitCall(what string, call func()) error {
+func (c *virtualCluster) awaitCall(what string, call func()) error {
 	done := make(chan struct{})
 	c.team.done.Go(func() {
 		defer close(done)

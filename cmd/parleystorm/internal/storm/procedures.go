@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// The operator's procedures, which a seed performs between its faults. docs/internals/virtual-storm.md maps them to the
-// manual. They are drawn separately, so a new procedure leaves the faults of every seed unchanged.
+// This file schedules the operator's procedures, which a seed performs between its faults.
+// docs/internals/virtual-storm.md maps them to the manual. They are drawn separately, so a new procedure leaves the
+// faults of every seed unchanged.
 
 const (
 	backupsProcedure   = "backups"
@@ -21,52 +22,56 @@ const (
 )
 
 // disasters take the whole cluster back to an earlier state.
-var disasters = []kind{
-	disasterKind("recover", (*machines).recoverFromSurvivor),
-	disasterKind(restoreProcedure, (*machines).restoreAsNewCluster),
-	disasterKind(inPlaceProcedure, (*machines).restoreInPlace),
-	disasterKind(rollbackProcedure, (*machines).rollBack),
+var disasters = []faultKind{
+	disasterKind("recover", (*virtualCluster).recoverFromSurvivor),
+	disasterKind(restoreProcedure, (*virtualCluster).restoreAsNewCluster),
+	disasterKind(inPlaceProcedure, (*virtualCluster).restoreInPlace),
+	disasterKind(rollbackProcedure, (*virtualCluster).rollBack),
 }
 
-var backupUpkeep = []kind{routineKind(backupsProcedure, (*machines).tendBackups)}
+var backupUpkeep = []faultKind{routineKind(backupsProcedure, (*virtualCluster).maintainBackups)}
 
-// shrinking is a group of its own, because it needs several servers and more seeds than a routine gets.
-var shrinking = []kind{{fault: fault{name: shrinkProcedure, outage: true}, ownBegin: (*machines).shrink,
-	target: theCluster, longest: time.Second}}
+// shrinking is separate from the routine procedures, because it needs several servers and must run in more seeds.
+var shrinking = []faultKind{{fault: fault{name: shrinkProcedure, mayCauseOutage: true},
+	beginVirtual: (*virtualCluster).shrinkCluster,
+	target:       theCluster, maxDuration: time.Second}}
 
-var routines = []kind{
-	routineKind("administer", (*machines).administer),
-	routineKind("test-restore", (*machines).testRestore),
-	routineKind("migrate", (*machines).migrate),
-	routineKind("rebuild-search", (*machines).rebuildSearch),
-	routineKind("new-certificate", (*machines).renewCertificate),
-	{fault: fault{name: "retrieve"}, ownBegin: (*machines).retrieveFromCopy, longest: time.Minute},
-	{fault: fault{name: "new-port"}, ownBegin: (*machines).changePort, longest: time.Minute, planned: true},
-	{fault: fault{name: moveFilesProcedure, mild: true}, ownBegin: (*machines).moveFiles, longest: time.Minute},
+var routines = []faultKind{
+	routineKind("administer", (*virtualCluster).runAdminScenario),
+	routineKind("test-restore", (*virtualCluster).testRestore),
+	routineKind("migrate", (*virtualCluster).migrate),
+	routineKind("rebuild-search", (*virtualCluster).rebuildSearch),
+	routineKind("new-certificate", (*virtualCluster).renewCertificate),
+	{fault: fault{name: "retrieve"}, beginVirtual: (*virtualCluster).retrieveLostMessages, maxDuration: time.Minute},
+	{fault: fault{name: "new-port"}, beginVirtual: (*virtualCluster).changePort, maxDuration: time.Minute, isPlanned: true},
+	{fault: fault{name: moveFilesProcedure, victimStaysUp: true},
+		beginVirtual: (*virtualCluster).moveFilesToBucketAndBack, maxDuration: time.Minute},
 }
 
-func allProcedures() []kind { return slices.Concat(disasters, backupUpkeep, routines, shrinking) }
+func allProcedures() []faultKind { return slices.Concat(disasters, backupUpkeep, routines, shrinking) }
 
-func isProcedure(k kind) bool {
+func isProcedure(k faultKind) bool {
 	_, found := findKind(allProcedures(), k.name)
 	return found
 }
 
-func disasterKind(name string, begin func(*machines, *round) (func() error, error)) kind {
-	return kind{fault: fault{name: name, outage: true}, ownBegin: begin, target: theCluster, longest: time.Minute}
+func disasterKind(name string, begin func(*virtualCluster, *round) (func() error, error)) faultKind {
+	return faultKind{fault: fault{name: name, mayCauseOutage: true}, beginVirtual: begin, target: theCluster,
+		maxDuration: time.Minute}
 }
 
-// routineKind is for a procedure that users must not notice.
-func routineKind(name string, begin func(*machines, *round) (func() error, error)) kind {
-	return kind{fault: fault{name: name, mild: true}, ownBegin: begin, target: theCluster, longest: time.Second,
-		planned: true}
+// routineKind returns the kind for a procedure that users must not notice.
+func routineKind(name string, begin func(*virtualCluster, *round) (func() error, error)) faultKind {
+	return faultKind{fault: fault{name: name, victimStaysUp: true}, beginVirtual: begin, target: theCluster,
+		maxDuration: time.Second,
+		isPlanned:   true}
 }
 
-// chooseProcedures returns those that -faults names, and those whose turn it is. Taking turns, rather than drawing,
-// puts every procedure into any 30 consecutive seeds.
-func chooseProcedures(seed uint64, kinds []kind) (chosen []kind) {
+// chooseProcedures returns the procedures that -faults names, and those that are assigned to this seed. They are
+// assigned in rotation, so that any 30 consecutive seeds cover every procedure.
+func chooseProcedures(seed uint64, kinds []faultKind) (chosen []faultKind) {
 	var due []string
-	takeTurn := func(group []kind, turn uint64) { due = append(due, group[turn%uint64(len(group))].name) }
+	takeTurn := func(group []faultKind, turn uint64) { due = append(due, group[turn%uint64(len(group))].name) }
 	if seed%3 == 0 {
 		takeTurn(disasters, seed/3)
 	}
@@ -80,7 +85,7 @@ func chooseProcedures(seed uint64, kinds []kind) (chosen []kind) {
 		takeTurn(shrinking, seed/12)
 	}
 	for _, k := range kinds {
-		if isProcedure(k) && (k.named || slices.Contains(due, k.name)) {
+		if isProcedure(k) && (k.isNamedInFlag || slices.Contains(due, k.name)) {
 			chosen = append(chosen, k)
 		}
 	}
@@ -88,16 +93,16 @@ func chooseProcedures(seed uint64, kinds []kind) (chosen []kind) {
 }
 
 // addProcedures inserts each procedure before one of the rounds, so that faults follow it.
-func (p *Plan) addProcedures(seed uint64, kinds []kind) {
+func (p *Plan) addProcedures(seed uint64, kinds []faultKind) {
 	random := rand.New(rand.NewPCG(seed, 'p'))
 	hasSchedule := false
-	mayHaveSchedule := p.length() <= longestScheduledRun
+	mayHaveSchedule := p.totalDuration() <= longestScheduledRun
 	for _, k := range chooseProcedures(seed, kinds) {
 		if k.name == backupsProcedure && !mayHaveSchedule {
 			continue
 		}
 		r := drawRound(random, k)
-		r.drawOverlap(kinds)
+		r.drawOverlappingFault(kinds)
 		p.rounds = slices.Insert(p.rounds, random.IntN(max(len(p.rounds), 1)), r)
 		restores := k.name == restoreProcedure || k.name == inPlaceProcedure
 		hasSchedule = hasSchedule || k.name == backupsProcedure || (restores && random.IntN(2) == 0)
@@ -107,7 +112,7 @@ func (p *Plan) addProcedures(seed uint64, kinds []kind) {
 	}
 }
 
-func (p Plan) has(name string) bool {
+func (p Plan) hasKind(name string) bool {
 	return slices.ContainsFunc(p.rounds, func(r plannedRound) bool { return r.kind.name == name })
 }
 
@@ -115,7 +120,7 @@ func (p Plan) hasDisaster() bool {
 	return slices.ContainsFunc(p.rounds, func(r plannedRound) bool { return r.kind.isDisaster() })
 }
 
-func (k kind) isDisaster() bool {
+func (k faultKind) isDisaster() bool {
 	_, found := findKind(disasters, k.name)
 	return found || k.name == totalLoss
 }
@@ -130,22 +135,22 @@ func inOrder(steps ...func() error) error {
 	return nil
 }
 
-// command returns a step that runs parleyd for a server's directory.
-func (c *machines) command(at *server, args ...string) func() error {
+// commandStep returns a step that runs parleyd for a server's directory.
+func (c *virtualCluster) commandStep(at *server, args ...string) func() error {
 	return func() error {
 		_, err := c.operate(at, "", args...)
 		return err
 	}
 }
 
-// awaitResting is await for a long wait, during which users rest to save processor time.
-func (c *machines) awaitResting(what string, obstacle func() error) error {
-	c.team.setPace(resting)
-	defer c.team.setPace(brisk)
+// awaitAtIdlePace is like await, but slows the users down during the wait to save CPU time.
+func (c *virtualCluster) awaitAtIdlePace(what string, obstacle func() error) error {
+	c.team.setPace(idlePace)
+	defer c.team.setPace(activePace)
 	return c.await(what, func() error {
 		err := obstacle()
 		if err != nil {
-			time.Sleep(time.Second - c.poll) // asking is costly
+			time.Sleep(time.Second - c.pollInterval) // poll only once a second, to save CPU time
 		}
 		return err
 	})

@@ -20,9 +20,9 @@ import (
 	"parley/realnet/loopback"
 )
 
-// processes is the platform that the parleystorm command uses. Each server is a real process on loopback, behind a
+// processCluster is the platform that the parleystorm command uses. Each server is a real process on loopback, behind a
 // proxy.
-type processes struct {
+type processCluster struct {
 	*storm
 	program        string // path of the parleyd binary
 	serveFlags     []string
@@ -32,43 +32,45 @@ type processes struct {
 }
 
 // assignAddresses reserves a server's three ports.
-func (s *processes) assignAddresses(v *server) error {
+func (s *processCluster) assignAddresses(v *server) error {
 	addresses, release, err := loopback.Reserve(3)
 	if err != nil {
 		return notRunError{err}
 	}
 	v.listen = addresses[0]
 	v.advertised = addresses[1]
-	v.web = "http://" + addresses[2]
+	v.webURL = "http://" + addresses[2]
 	s.portReleases = append(s.portReleases, release)
 	return nil
 }
 
-func (s *processes) parleydAt(_ *server, stdin string, args ...string) (string, error) {
+func (s *processCluster) parleydAt(_ *server, stdin string, args ...string) (string, error) {
 	cmd := s.command(s.program, args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	return s.output(cmd)
 }
 
-func (s *processes) machineContext(*server) context.Context { return s.ctx }
-func (s *processes) runs(v *server) bool                    { return v.process != nil }
-func (s *processes) waitDuringFault(d time.Duration) error  { return s.pause(d) }
-func (s *processes) showStore(*server) error                { return nil }
-func (s *processes) connections() int64                     { return s.net.accepted.Load() }
+func (s *processCluster) machineContext(*server) context.Context { return s.ctx }
+func (s *processCluster) isRunning(v *server) bool               { return v.process != nil }
+func (s *processCluster) waitDuringFault(d time.Duration) error  { return s.pause(d) }
+func (s *processCluster) exposeStore(*server) error              { return nil }
+func (s *processCluster) tlsConnectionCount() int64              { return s.net.acceptedCount.Load() }
 
-func (s *processes) cut(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool)) {
+func (s *processCluster) partition(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool)) {
 	s.net.cut(blocks)
-	return func() bool { return s.net.heal(r.reset) }
+	return func() bool { return s.net.heal(r.resetsConnections) }
 }
 
-// excuses attributes logged errors about a slow or full disk to the host that runs the test.
-func (s *processes) excuses(_ *server, logged []byte) bool { return hostDiskTrouble.Match(logged) }
+// isExpectedLogError attributes logged errors about a slow or full disk to the host that runs the test.
+func (s *processCluster) isExpectedLogError(_ *server, logged []byte) bool {
+	return hostDiskTrouble.Match(logged)
+}
 
 var hostDiskTrouble = regexp.MustCompile(`the disk hangs|the disk is not responding, so|the disk is full|has run out of`)
 
 // command returns a command that runs in its own process group, so that Ctrl+C does not reach it. The kernel kills it
 // if the test dies, even while it is frozen.
-func (s *processes) command(program string, args ...string) *exec.Cmd {
+func (s *processCluster) command(program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Env = append(os.Environ(), "GORACE=halt_on_error=1 atexit_sleep_ms=0")
@@ -76,7 +78,7 @@ func (s *processes) command(program string, args ...string) *exec.Cmd {
 }
 
 // output runs a command to completion. If the test fails first, it kills the command and its children.
-func (s *processes) output(cmd *exec.Cmd) (string, error) {
+func (s *processCluster) output(cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
@@ -96,7 +98,7 @@ func (s *processes) output(cmd *exec.Cmd) (string, error) {
 }
 
 // build compiles parleyd, unless --parleyd was passed. GOFLAGS such as -race apply.
-func (s *processes) build() error {
+func (s *processCluster) build() error {
 	if s.program != "" {
 		return nil
 	}
@@ -118,7 +120,7 @@ func (s *processes) build() error {
 }
 
 // chooseServeFlags configures the servers to delete files and purge erased text quickly, and to accept webhooks.
-func (s *processes) chooseServeFlags() {
+func (s *processCluster) chooseServeFlags() {
 	// A few simulated users represent many, so let one user take all of a server's time.
 	s.serveFlags = strings.Fields("--share 100 --ballast 1MiB --metrics off --file-grace 1s")
 	if s.Files == 0 {
@@ -128,7 +130,7 @@ func (s *processes) chooseServeFlags() {
 }
 
 // start starts a server and its proxy. It does not wait for the server to be ready.
-func (s *processes) start(v *server) error {
+func (s *processCluster) start(v *server) error {
 	log, err := process.OpenLog(v.logPath())
 	if err != nil {
 		return notRunError{err}
@@ -136,7 +138,7 @@ func (s *processes) start(v *server) error {
 	defer log.Close() // the process has its own descriptor
 	web := "off"
 	if s.servesWebhooks {
-		web = strings.TrimPrefix(v.web, "http://")
+		web = strings.TrimPrefix(v.webURL, "http://")
 	}
 	cmd := s.command(s.program, append([]string{"serve", "--data", v.dir, "--web", web}, s.serveFlags...)...)
 	cmd.Stdout = log
@@ -144,12 +146,12 @@ func (s *processes) start(v *server) error {
 	if v.process, err = process.Start(cmd); err != nil {
 		return notRunError{err}
 	}
-	v.starts.Add(1)
+	v.startCount.Add(1)
 	return s.net.startProxy(v.endpointID(), v.process.Pid, v.advertised, v.listen)
 }
 
-// end sends a signal to all of the servers at once, and waits for them to exit.
-func (s *processes) end(signal syscall.Signal, servers ...*server) (err error) {
+// signalAndWait sends a signal to all of the servers at once, and waits for them to exit.
+func (s *processCluster) signalAndWait(signal syscall.Signal, servers ...*server) (err error) {
 	for _, v := range servers {
 		if v.process != nil {
 			_ = v.process.Signal(signal) // if it has already exited, the status check below reports it
@@ -183,7 +185,7 @@ func errIfRunning(p *process.Process) error {
 	return nil
 }
 
-func (s *processes) freeze(v *server) (thaw func() error) {
+func (s *processCluster) freeze(v *server) (thaw func() error) {
 	p := v.process
 	_ = p.Freeze() // checkExit reports an earlier exit
 	return func() error {
@@ -193,7 +195,7 @@ func (s *processes) freeze(v *server) (thaw func() error) {
 }
 
 // checkExit returns an error if a server has exited unexpectedly.
-func (s *processes) checkExit(v *server) error {
+func (s *processCluster) checkExit(v *server) error {
 	p := v.process
 	if p == nil || p.Running() {
 		return nil
@@ -218,7 +220,7 @@ func (v *server) explainExit(p *process.Process) error {
 }
 
 // dumpGoroutines makes the servers write their goroutine stacks to their logs.
-func (s *processes) dumpGoroutines() {
+func (s *processCluster) dumpGoroutines() {
 	for _, v := range s.servers {
 		if p := v.process; p != nil {
 			_ = p.Signal(syscall.SIGQUIT)
@@ -236,8 +238,8 @@ func (s *processes) dumpGoroutines() {
 }
 
 // close stops all processes and proxies.
-func (s *processes) close() {
-	_ = s.end(syscall.SIGKILL, s.servers...) // the test's result is already known
+func (s *processCluster) close() {
+	_ = s.signalAndWait(syscall.SIGKILL, s.servers...) // the test's result is already known
 	s.net.close()
 	for _, release := range s.portReleases {
 		release()

@@ -14,46 +14,50 @@ import (
 	"parley/realnet/client"
 )
 
-// The bounds of the checks, in virtual time.
+// These are the time limits of the checks, in virtual time.
 const (
-	// answerWithin is how long a request may take while a majority is well. That is enough to notice a
-	// silent server and to move.
+	// answerWithin is how long a request may take while a majority is healthy. That is enough for a client to detect an
+	// unresponsive server and fail over.
 	answerWithin = 10 * time.Second
-	// plannedWithin is that bound while an operator stops servers. They hand over first, so nobody has to
-	// notice anything.
+	// plannedWithin replaces answerWithin while an operator stops servers. It is shorter because those servers hand
+	// over first, so no failure has to be detected.
 	plannedWithin = 3 * time.Second
-	// backWithin is how long after a fault's end all clients have made progress, and status is clean.
-	backWithin = 2 * time.Minute
+	// recoverWithin is how long after the end of a fault all clients must have made progress and the status must be
+	// clean.
+	recoverWithin = 2 * time.Minute
 )
 
-// People are brisk when a fault begins and ends, and rest in between. See team.setPace.
+// Users are active when a fault begins and ends, and nearly idle in between. These are the values for team.setPace.
 const (
-	brisk    = 25   // an operation every half second, for each person
-	resting  = 3000 // one a minute
-	briskFor = 20 * time.Second
+	activePace    = 25   // each user does an operation every half second
+	idlePace      = 3000 // one a minute
+	activePaceFor = 20 * time.Second
 )
 
-// company is clients that join the people in virtual time.
-type company interface {
-	// join returns when they are at work. The people and the moderator already are.
-	join(c *machines) error
-	// progress returns a check that each has got on since now, but the one that the promise exempts.
+// clientGroup is a group of additional clients that run alongside the simulated users in virtual time.
+type clientGroup interface {
+	// join starts the clients and returns once they are working. The users and the moderator are already running.
+	join(c *virtualCluster) error
+	// progress returns a check that fails until each client has made progress since this call. A client whose own
+	// machine has a fault is exempt.
 	progress() func() error
-	// finish returns when they have stopped writing, and have checked what they got. The people still work.
+	// finish returns once the clients have stopped writing and have checked their results. The users are still running.
 	finish() error
-	// close ends their goroutines and connections, also after a failure, and if join was not called.
+	// close stops the clients' goroutines and connections. It must also work after a failure, or if join was not
+	// called.
 	close()
 }
 
-// roundWatcher is a company that also acts during each round. Its progress check tells it that the round is over.
+// roundWatcher is a clientGroup that also acts during each round. A call of its progress method means that the round is
+// over.
 type roundWatcher interface {
 	// beginRound is called just before the fault begins, and must not wait.
-	beginRound(r *round, k kind)
+	beginRound(r *round, k faultKind)
 }
 
-// newCompany returns the clients of one run.
-func (c *machines) newCompany() []company {
-	all := []company{&pages{}, &roamer{}, &archivist{}, &flakyLinks{}, &c.stalls, &bots{}}
+// newClientGroups returns the additional clients for this run.
+func (c *virtualCluster) newClientGroups() []clientGroup {
+	all := []clientGroup{&browserUsers{}, &flakyClient{}, &backupTaker{}, &flakyLinks{}, &c.stalls, &bots{}}
 	if c.hasGoBot() {
 		all = append(all, &goBot{})
 	}
@@ -63,50 +67,50 @@ func (c *machines) newCompany() []company {
 	return all
 }
 
-// clientNames are the devices that a fault can hit.
+// clientNames returns the names of the client devices that a fault can hit.
 func clientNames() []string { return slices.Concat(names, pageNames, []string{botName}) }
 
-// run is the storm in virtual time, without the judge, who needs no bubble.
-func (c *machines) run() error {
+// run runs the chaos test in virtual time. The caller checks the history afterwards, outside the synctest bubble.
+func (c *virtualCluster) run() error {
 	c.began = time.Now()
-	c.Patience = backWithin
-	c.poll = 250 * time.Millisecond
+	c.Patience = recoverWithin
+	c.pollInterval = 250 * time.Millisecond
 	c.noRetries = true
-	if c.plan.single {
-		c.single = true
+	if c.plan.isSingleServer {
+		c.hasOneServer = true
 		c.effectiveFaults[singleServer]++
 	}
-	if err := inOrder(c.startS3, func() error { return c.bootstrap(initOpen) }, c.scheduleBackups); err != nil {
+	if err := inOrder(c.startS3, func() error { return c.bootstrap(openInitArgs) }, c.scheduleBackups); err != nil {
 		return err
 	}
-	before, err := c.calmHoldings()
+	before, err := c.baselineResources()
 	if err != nil {
 		return err
 	}
-	c.gatherTeam(chatWorkload())
-	if err := c.record(c.followPlan); err != nil {
+	c.createTeam(chatWorkload())
+	if err := c.record(c.runPlan); err != nil {
 		return err
 	}
-	c.printStats(total)
+	c.printStats(formatTotal)
 	c.printStat("bounds", "the slowest promised answer took %v, and the slowest return after a fault %v",
-		c.team.availability.slowestResponse().Round(time.Millisecond), c.slowestReturn.Round(time.Second))
-	c.printStat("glitches", "%d single file operations failed", c.glitches.Load())
-	c.allowForRestores(before)
-	return inOrder(c.checkCopies, func() error { return c.checkLeaks(before) }, c.checkLastBackups,
+		c.team.availability.slowestResponse().Round(time.Millisecond), c.slowestRecovery.Round(time.Second))
+	c.printStat("glitches", "%d single file operations failed", c.sporadicDiskErrors.Load())
+	c.raiseBaselineForRestores(before)
+	return inOrder(c.checkBackupsAndExports, func() error { return c.checkLeaks(before) }, c.checkLastBackups,
 		c.checkLastSegments, c.stalls.checkShutdown, c.compareStores)
 }
 
-func (c *machines) gatherTeam(workload []operation) {
+func (c *virtualCluster) createTeam(workload []operation) {
 	c.team = newTeam(c.ctx, workload, c.fail)
-	c.team.setPace(brisk)
-	c.team.configureClient = c.equip
-	c.team.checkStored = c.checkStored
-	c.team.hooks = c.transport("senders")
-	c.team.hooks.DisableKeepAlives = true
+	c.team.setPace(activePace)
+	c.team.configureClient = c.configureVirtualClient
+	c.team.checkStored = c.checkUploadIsDurable
+	c.team.webhookTransport = c.transport("senders")
+	c.team.webhookTransport.DisableKeepAlives = true
 }
 
-// total writes "8 of 2 kinds".
-func total(byName map[string]int) string {
+// formatTotal summarises counts by name, as in "8 of 2 kinds".
+func formatTotal(byName map[string]int) string {
 	sum := 0
 	for _, n := range byName {
 		sum += n
@@ -114,13 +118,15 @@ func total(byName map[string]int) string {
 	return fmt.Sprintf("%d of %d kinds", sum, len(byName))
 }
 
-// equip puts a client on its own machine. The first person keeps its outbox in a file, as the terminal does.
-func (c *machines) equip(name string, cfg *client.Config) error {
+// configureVirtualClient configures a client to run on its own virtual machine. The first user's outbox is a file, as
+// in the terminal client.
+func (c *virtualCluster) configureVirtualClient(name string, cfg *client.Config) error {
 	cfg.Network = c.device(name).Process
 	cfg.Record = c.ledger.observer(name, cfg.Record)
 	cfg.FollowRestore = c.plan.hasDisaster()
-	if c.plan.has(restoreProcedure) || c.plan.has(totalLoss) {
-		// The new cluster has new keys, which a client accepts only after a restart. Outsiders restart instead.
+	if c.plan.hasKind(restoreProcedure) || c.plan.hasKind(totalLoss) {
+		// Skip key verification, because the new cluster has new keys, which a client accepts only after a restart. The
+		// unrecorded clients test that restart.
 		cfg.Keys = nil
 		cfg.TLS = &tls.Config{InsecureSkipVerify: true}
 	}
@@ -137,34 +143,34 @@ func (c *machines) equip(name string, cfg *client.Config) error {
 	return nil
 }
 
-func (c *machines) followPlan() error {
-	others := c.newCompany()
+func (c *virtualCluster) runPlan() error {
+	others := c.newClientGroups()
 	for _, clients := range others {
 		defer clients.close()
 		if err := clients.join(c); err != nil {
 			return err
 		}
 	}
-	if err := c.signUpPinned(); err != nil {
+	if err := c.signUpPinnedBrowserUser(); err != nil {
 		return err
 	}
 	for _, r := range c.plan.rounds {
-		if err := nameCheck(c.playPlanned(r, others)); err != nil {
-			c.fail(err) // before the clients end, for their stacks
+		if err := attributeTimeout(c.runPlannedRound(r, others)); err != nil {
+			c.fail(err) // fail now, so that the saved stacks include the clients
 			return err
 		}
 	}
-	c.faultsEnded = time.Now()
+	c.faultsEndedAt = time.Now()
 	for _, clients := range others {
 		if err := clients.finish(); err != nil {
 			return err
 		}
 	}
-	return c.await("a message with reactions, replies or a pin", c.team.lacksActivity)
+	return c.await("a message with reactions, replies or a pin", c.team.checkEnoughActivity)
 }
 
-// playPlanned plays a round, and holds the cluster to its promises during and after it.
-func (c *machines) playPlanned(p plannedRound, others []company) error {
+// runPlannedRound runs a round, and checks the cluster's guarantees during and after it.
+func (c *virtualCluster) runPlannedRound(p plannedRound, others []clientGroup) error {
 	defer c.injected.beginRound(p)()
 	r := p.round
 	r.fault = new(p.kind.fault)
@@ -179,18 +185,18 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 		end, err := p.kind.beginOn(c, r)
 		return func() error { return c.endRound(r, end, p) }, err
 	}
-	if p.overlap != nil {
+	if p.overlappingFault != nil {
 		r.fault.beginSecond = func(r *round, other *server) (func() error, error) {
-			return c.beginOverlap(p.overlap, r, other)
+			return c.beginOverlappingFault(p.overlappingFault, r, other)
 		}
 	}
-	c.team.availability.setBound(p.answerWithin(len(c.members())), r.client)
-	c.hasGlitches.Store(p.kind.allowsGlitches())
+	c.team.availability.setBound(p.answerWithin(len(c.members())), r.victimClient)
+	c.hasSporadicDiskErrors.Store(p.kind.allowsGlitches())
 	if err := c.runRound(r); err != nil {
 		return err
 	}
-	c.hasGlitches.Store(false)
-	c.team.availability.includeAll()
+	c.hasSporadicDiskErrors.Store(false)
+	c.team.availability.endExemption()
 	progress := []func() error{c.team.progress()}
 	for _, clients := range others {
 		progress = append(progress, clients.progress())
@@ -203,16 +209,16 @@ func (c *machines) playPlanned(p plannedRound, others []company) error {
 	if err := c.awaitCleanStatus(); err != nil {
 		return err
 	}
-	if err := c.checkLeftovers(); err != nil {
+	if err := c.checkNoTempFilesRemain(); err != nil {
 		return err
 	}
-	return c.leadAndVisit(victim)
+	return c.makeLeaderAndUseAllServers(victim)
 }
 
-// endRound ends a fault. Its aftershock is a crash or a power cut of any member.
-func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
-	aftershock := p.aftershock
-	defer func() { c.recoveryDeadline = time.Now().Add(backWithin) }()
+// endRound ends a fault. If the plan says so, a random member then crashes or loses power during the recovery.
+func (c *virtualCluster) endRound(r *round, end func() error, p plannedRound) error {
+	aftershock := p.crashAfterEnd
+	defer func() { c.recoveryDeadline = time.Now().Add(recoverWithin) }()
 	err := end()
 	if err != nil || aftershock == 0 {
 		return err
@@ -223,19 +229,19 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	random := r.random()
 	members := c.members()
 	shock := &round{victim: members[random.IntN(len(members))], pickSeed: random.Uint64()}
-	strike := (*machines).crash
+	strike := (*virtualCluster).crash
 	what := "crashes"
 	if random.IntN(2) == 0 {
-		strike = (*machines).powerCut
+		strike = (*virtualCluster).powerCut
 		what = "loses power for a moment"
 	}
-	// The aftershock is like a second kill, because the round's victims may still be recovering.
+	// This crash counts as a second fault, because the round's victims may still be recovering.
 	within := time.Duration(0)
-	if len(members) > 1 && !p.secondFault && (p.kind.target != theCluster || p.kind.mild) {
+	if len(members) > 1 && !p.secondFault && (p.kind.target != theCluster || p.kind.victimStaysUp) {
 		p.secondFault = true
 		within = p.answerWithin(len(members))
 	}
-	c.team.availability.setBound(within, r.client)
+	c.team.availability.setBound(within, r.victimClient)
 	c.logStep("  and %v after its end, %v %s", aftershock, shock.victim, what)
 	end, err = strike(c, shock)
 	if err != nil {
@@ -244,22 +250,22 @@ func (c *machines) endRound(r *round, end func() error, p plannedRound) error {
 	return end()
 }
 
-// answerWithin is 0 for a round that may leave no majority, or only a slow one. Degraded runs bound the
-// latency of those.
+// answerWithin returns the latency bound during the round. It is 0, for no bound, if the round may leave no majority or
+// only a slow one. Degraded runs check the latency of a slow majority.
 func (p plannedRound) answerWithin(members int) time.Duration {
 	p.fault = new(p.kind.fault)
-	p.fault.mild = p.kind.mild && !p.kind.slows
+	p.fault.victimStaysUp = p.kind.victimStaysUp && !p.kind.slowsMajority
 	switch {
 	case !p.leavesMajority(members):
 		return 0
-	case p.kind.planned && !p.secondFault:
+	case p.kind.isPlanned && !p.secondFault:
 		return plannedWithin
 	}
 	return answerWithin
 }
 
-// nameCheck says which check a wait has failed.
-func nameCheck(err error) error {
+// attributeTimeout converts a timeout into the failure of the check that it violates. It returns other errors unchanged.
+func attributeTimeout(err error) error {
 	wait, is := errors.AsType[*waitError](err)
 	switch {
 	case !is:
@@ -270,15 +276,15 @@ func nameCheck(err error) error {
 	return checkError{comesBack, err}
 }
 
-// waitDuringFault lets people rest in the middle of a long fault.
-func (c *machines) waitDuringFault(d time.Duration) error {
-	if d > 2*briskFor {
-		if err := c.pause(briskFor); err != nil {
+// waitDuringFault waits for d. In the middle of a long fault, it slows the users down and checks the health verdict.
+func (c *virtualCluster) waitDuringFault(d time.Duration) error {
+	if d > 2*activePaceFor {
+		if err := c.pause(activePaceFor); err != nil {
 			return err
 		}
-		c.team.setPace(resting)
-		defer c.team.setPace(brisk)
-		left, err := c.checkVerdictDuring(d - briskFor)
+		c.team.setPace(idlePace)
+		defer c.team.setPace(activePace)
+		left, err := c.checkVerdictDuring(d - activePaceFor)
 		if err != nil {
 			return err
 		}
@@ -287,19 +293,20 @@ func (c *machines) waitDuringFault(d time.Duration) error {
 	return c.pause(d)
 }
 
-// statusOn returns nil if parleyd status exits with 0 on a server's machine.
-func (c *machines) statusOn(v *server) error {
+// checkStatusOn returns nil if parleyd status exits with 0 on a server's machine.
+func (c *virtualCluster) checkStatusOn(v *server) error {
 	_, err := c.parleydAt(v, "", "status", "--data", v.dir)
 	return err
 }
 
-// awaitCleanStatus ends a round. From then on everybody must be answered, and a disk excuses nothing.
-func (c *machines) awaitCleanStatus() error {
+// awaitCleanStatus ends a round by waiting until parleyd status succeeds. After that, every request must get a timely
+// response, and no disk errors may be logged.
+func (c *virtualCluster) awaitCleanStatus() error {
 	first := c.members()[0]
 	err := c.await("a clean status", func() error {
-		err := c.statusOn(first)
+		err := c.checkStatusOn(first)
 		if err != nil {
-			time.Sleep(time.Second - c.poll) // asking is costly
+			time.Sleep(time.Second - c.pollInterval) // poll only once a second, to save CPU time
 		}
 		return err
 	})
@@ -309,15 +316,15 @@ func (c *machines) awaitCleanStatus() error {
 	if err := c.readLogs(); err != nil {
 		return err
 	}
-	c.slowestReturn = max(c.slowestReturn, backWithin-time.Until(c.recoveryDeadline))
+	c.slowestRecovery = max(c.slowestRecovery, recoverWithin-time.Until(c.recoveryDeadline))
 	c.recoveryDeadline = time.Time{}
 	c.team.availability.setBound(answerWithin, "")
 	c.team.majorityDiskFull.Store(false)
 	c.team.someDiskFull.Store(false)
-	for _, m := range c.byServer {
+	for _, m := range c.machineByServer {
 		m.diskWasBad.Store(false)
 		m.hasStalled.Store(false)
-		m.wasRotten.Store(false)
+		m.wasCorrupted.Store(false)
 	}
 	return nil
 }

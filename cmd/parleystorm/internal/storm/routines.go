@@ -23,14 +23,14 @@ import (
 	"parley/realnet/trust"
 )
 
-// The procedures that an operator performs while the cluster keeps serving.
+// This file has the procedures that an operator performs while the cluster keeps serving.
 
 // changePort follows "Change a server's address" in docs/operating/servers.md.
-func (c *machines) changePort(r *round) (func() error, error) {
+func (c *virtualCluster) changePort(r *round) (func() error, error) {
 	v := r.victim
 	restart, err := c.stopServers(syscall.SIGTERM, v)
-	m := c.byServer[v]
-	v.advertised = fmt.Sprint(m.Name, ":", 3000+v.starts.Load())
+	m := c.machineByServer[v]
+	v.advertised = fmt.Sprint(m.Name, ":", 3000+v.startCount.Load())
 	v.listen = v.advertised
 	m.extraFlags = []string{"--advertise", v.advertised}
 	return func() error {
@@ -51,8 +51,8 @@ func (c *machines) changePort(r *round) (func() error, error) {
 }
 
 // rebuildSearch deletes the index of every running server, as docs/operating/troubleshooting.md allows.
-func (c *machines) rebuildSearch(r *round) (func() error, error) {
-	x, err := c.startCorrespondence(r.victim)
+func (c *virtualCluster) rebuildSearch(r *round) (func() error, error) {
+	x, err := c.startDirectMessageStream(r.victim)
 	if err != nil {
 		return nil, err
 	}
@@ -68,20 +68,20 @@ func (c *machines) rebuildSearch(r *round) (func() error, error) {
 }
 
 // renewCertificate replaces the file of --web-cert, which all servers must reload without a restart.
-func (c *machines) renewCertificate(*round) (func() error, error) {
+func (c *virtualCluster) renewCertificate(*round) (func() error, error) {
 	draft := c.certFile + ".new"
 	if err := errors.Join(os.WriteFile(draft, c.nextCert, 0o600), os.Rename(draft, c.certFile)); err != nil {
 		return nil, notRunError{err}
 	}
 	want, _ := pem.Decode(c.nextCert)
-	return nothingToEnd, c.await("the renewed certificate", func() error {
+	return noCleanup, c.await("the renewed certificate", func() error {
 		for _, v := range c.members() {
-			m := c.byServer[v]
-			raw, err := m.shell.DialContext(c.ctx, "tcp", m.Name+webPort)
+			m := c.machineByServer[v]
+			raw, err := m.operatorProcess.DialContext(c.ctx, "tcp", m.Name+webPort)
 			if err != nil {
 				return err
 			}
-			conn := tls.Client(raw, &tls.Config{RootCAs: c.trusted, ServerName: m.Name})
+			conn := tls.Client(raw, &tls.Config{RootCAs: c.trustedCerts, ServerName: m.Name})
 			err = conn.HandshakeContext(c.ctx)
 			_ = conn.Close() // only the handshake matters
 			if err != nil {
@@ -95,31 +95,32 @@ func (c *machines) renewCertificate(*round) (func() error, error) {
 	})
 }
 
-// newTrial returns a machine for a separate cluster next to the real one, which must not notice it.
-func (c *machines) newTrial() (*server, error) {
+// newTrialServer returns a server for a separate trial cluster, which must not affect the real cluster.
+func (c *virtualCluster) newTrialServer() (*server, error) {
 	v, err := c.newServer()
 	if err != nil {
 		return nil, err
 	}
-	v.leaving = true
-	m := c.byServer[v]
+	v.isRemoved = true
+	m := c.machineByServer[v]
 	m.isTrial = true
 	c.net.Unalias(domain, m.Machine)
 	return v, nil
 }
 
-// runTrial starts a trial cluster that must contain a correspondence, and returns what stops it.
-func (c *machines) runTrial(trial *server, x *correspondence) (stop func() error, err error) {
-	return func() error { return c.end(syscall.SIGTERM, trial) }, inOrder(
+// startTrialCluster starts a trial cluster and checks that it contains the tracked messages. It returns a function that
+// stops the cluster.
+func (c *virtualCluster) startTrialCluster(trial *server, x *directMessageStream) (stop func() error, err error) {
+	return func() error { return c.signalAndWait(syscall.SIGTERM, trial) }, inOrder(
 		func() error { return c.start(trial) },
-		func() error { return c.awaitTrial(trial) },
-		func() error { return x.rejoin(trial) },
+		func() error { return c.awaitTrialCluster(trial) },
+		func() error { return x.reconnectTo(trial) },
 		func() error { return x.write(1) },
 		x.compare,
-		c.command(trial, "export", trial.dir+".zip", "--private"))
+		c.commandStep(trial, "export", trial.dir+".zip", "--private"))
 }
 
-func (c *machines) awaitTrial(trial *server) error {
+func (c *virtualCluster) awaitTrialCluster(trial *server) error {
 	return c.await("the trial cluster to start", func() error {
 		_, err := c.parleydAt(trial, "", "set", "--data", trial.dir)
 		return err
@@ -127,8 +128,8 @@ func (c *machines) awaitTrial(trial *server) error {
 }
 
 // testRestore follows "Test a restore" in docs/operating/recovery.md.
-func (c *machines) testRestore(r *round) (func() error, error) {
-	x, err := c.startCorrespondence(r.victim)
+func (c *virtualCluster) testRestore(r *round) (func() error, error) {
+	x, err := c.startDirectMessageStream(r.victim)
 	if err != nil {
 		return nil, err
 	}
@@ -137,83 +138,83 @@ func (c *machines) testRestore(r *round) (func() error, error) {
 	if err != nil {
 		return nil, err
 	}
-	trial, err := c.newTrial()
+	trial, err := c.newTrialServer()
 	if err != nil {
 		return nil, err
 	}
 	if err := c.restoreBackup(trial, path)(); err != nil {
 		return nil, err
 	}
-	return c.runTrial(trial, x)
+	return c.startTrialCluster(trial, x)
 }
 
-// retrieveFromCopy follows "Retrieve messages that the cluster lost" in docs/reference/rollbacks.md.
+// retrieveLostMessages follows "Retrieve messages that the cluster lost" in docs/reference/rollbacks.md.
 // The original server returns while its copy still runs.
-func (c *machines) retrieveFromCopy(r *round) (func() error, error) {
-	x, err := c.startCorrespondence(r.victim)
+func (c *virtualCluster) retrieveLostMessages(r *round) (func() error, error) {
+	x, err := c.startDirectMessageStream(r.victim)
 	if err != nil {
 		return nil, err
 	}
 	defer x.close()
-	trial, err := c.newTrial()
+	trial, err := c.newTrialServer()
 	if err != nil {
 		return nil, err
 	}
-	if err := c.awaitCopies([]*sharedFile{x.letters[0].file}); err != nil {
+	if err := c.awaitCopies([]*sharedFile{x.messages[0].file}); err != nil {
 		return nil, err
 	}
-	if err := c.awaitCommitted(r.victim, uint64(x.letters[len(x.letters)-1].at.Index)); err != nil {
+	if err := c.awaitCommitted(r.victim, uint64(x.messages[len(x.messages)-1].position.Index)); err != nil {
 		return nil, err
 	}
 	restart, err := c.stopServers(syscall.SIGTERM, r.victim)
 	if err == nil {
 		err = inOrder(func() error { return replaceContents(trial.dir, r.victim.dir) },
-			c.command(trial, "recover", "--trial", "--advertise", trial.advertised))
+			c.commandStep(trial, "recover", "--trial", "--advertise", trial.advertised))
 	}
 	if err != nil {
 		return nil, err
 	}
-	stop, err := c.runTrial(trial, x)
+	stop, err := c.startTrialCluster(trial, x)
 	return func() error {
 		return inOrder(restart, func() error { _, err := c.leader(); return err }, stop)
 	}, err
 }
 
 // migrate follows "Move to another Parley cluster" in docs/admin/export.md.
-func (c *machines) migrate(r *round) (func() error, error) {
-	trial, err := c.newTrial()
+func (c *virtualCluster) migrate(r *round) (func() error, error) {
+	trial, err := c.newTrialServer()
 	if err != nil {
 		return nil, err
 	}
 	export := trial.dir + ".zip"
-	c.team.setPace(resting) // the import takes long, and affects only the new cluster
-	defer c.team.setPace(brisk)
-	return nothingToEnd, inOrder(
+	c.team.setPace(idlePace) // the import takes long, and affects only the new cluster
+	defer c.team.setPace(activePace)
+	return noCleanup, inOrder(
 		func() error { return c.saveOutput(r.victim, export, []string{"export", "-", "--private"}) },
-		c.command(trial, "init", "--advertise", trial.advertised),
+		c.commandStep(trial, "init", "--advertise", trial.advertised),
 		func() error { return c.start(trial) },
-		func() error { return c.awaitTrial(trial) },
-		c.command(trial, "import", "slack", export, "--yes"),
-		c.command(trial, "import", "slack", export, "--verify"),
-		func() error { return c.end(syscall.SIGTERM, trial) })
+		func() error { return c.awaitTrialCluster(trial) },
+		c.commandStep(trial, "import", "slack", export, "--yes"),
+		c.commandStep(trial, "import", "slack", export, "--verify"),
+		func() error { return c.signalAndWait(syscall.SIGTERM, trial) })
 }
 
-// administration takes a bot, its private room and a guest through the guides in docs/admin.
-type administration struct {
-	*machines
+// adminScenario follows the guides in docs/admin with a bot, its private room and a guest.
+type adminScenario struct {
+	*virtualCluster
 	*round
-	owner, guest    *outsider
-	guestName, room string
-	ownerText, text string // what the owner and the guest have said in the room
+	owner, guest         *unrecordedClient
+	guestName, room      string
+	ownerText, guestText string // what the owner and the guest have said in the room
 }
 
-func (c *machines) administer(r *round) (func() error, error) {
-	a := &administration{machines: c, round: r, guestName: c.newOutsiderName("guest")}
+func (c *virtualCluster) runAdminScenario(r *round) (func() error, error) {
+	a := &adminScenario{virtualCluster: c, round: r, guestName: c.newOutsiderName("guest")}
 	a.room = "room-of-" + a.guestName
 	a.ownerText = "welcome"
-	a.text = "secret" + a.guestName + "x"
-	run := func(line string) func() error { return c.command(r.victim, strings.Fields(line)...) }
-	err := inOrder(a.revokeInvite, a.meet,
+	a.guestText = "secret" + a.guestName + "x"
+	run := func(line string) func() error { return c.commandStep(r.victim, strings.Fields(line)...) }
+	err := inOrder(a.revokeInvite, a.inviteGuestAndChat,
 		run("set file-quota-cluster 50GiB"), run("upgrade"), run("user role "+moderatorName+" admin"),
 		run("retention "+a.room+" 30 --yes"),
 		a.deleteAndRestoreRoom,
@@ -225,12 +226,12 @@ func (c *machines) administer(r *round) (func() error, error) {
 		return nil, err
 	}
 	bot := a.owner.name
-	return nothingToEnd, inOrder(run("bot token "+bot), func() error { return a.wantSignedOut(a.owner) },
+	return noCleanup, inOrder(run("bot token "+bot), func() error { return a.wantSignedOut(a.owner) },
 		run("room clean "+bot+" --spam --yes"), run("bot revoke "+bot))
 }
 
 // inviteIDs returns the valid invites.
-func (a *administration) inviteIDs() (ids []string, err error) {
+func (a *adminScenario) inviteIDs() (ids []string, err error) {
 	text, err := a.operate(a.victim, "", "invite", "list", "--json")
 	var list struct{ Invites []struct{ ID string } }
 	if err == nil {
@@ -242,14 +243,14 @@ func (a *administration) inviteIDs() (ids []string, err error) {
 	return ids, err
 }
 
-func (a *administration) revokeInvite() error {
+func (a *adminScenario) revokeInvite() error {
 	before, err := a.inviteIDs()
 	if err != nil {
 		return err
 	}
 	invite, err := a.operate(a.victim, "", "invite", "--uses", "50", "--expires", "30d")
 	if err == nil {
-		err = a.command(a.victim, "invite", "revoke", invite)()
+		err = a.commandStep(a.victim, "invite", "revoke", invite)()
 	}
 	if err != nil {
 		return err
@@ -271,8 +272,8 @@ func codeOf(invite string) ([]byte, error) {
 	return base64.RawURLEncoding.DecodeString(code)
 }
 
-// meet invites the guest, and has both talk in the bot's room.
-func (a *administration) meet() (err error) {
+// inviteGuestAndChat invites the guest, and makes the guest and the bot post in the bot's room.
+func (a *adminScenario) inviteGuestAndChat() (err error) {
 	if a.guest, err = a.newGuest(a.victim, a.guestName); err != nil {
 		return err
 	}
@@ -281,14 +282,14 @@ func (a *administration) meet() (err error) {
 	}
 	room := chat.Where{Name: "#" + a.room}
 	return a.awaitCall("a conversation with a guest", func() {
-		a.owner.must(client.Request{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: true}})
-		a.owner.must(client.Request{Command: chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: a.guestName}})
-		a.owner.must(client.Request{Command: chat.Send{To: room.Name, Body: a.ownerText}})
-		a.guest.must(client.Request{Command: chat.Send{To: room.Name, Body: a.text}})
+		a.owner.mustRequest(client.Request{Command: chat.ChangeRoom{Op: chat.CreateRoom, Room: room, Private: true}})
+		a.owner.mustRequest(client.Request{Command: chat.ChangeRoom{Op: chat.InviteMember, Room: room, User: a.guestName}})
+		a.owner.mustRequest(client.Request{Command: chat.Send{To: room.Name, Body: a.ownerText}})
+		a.guest.mustRequest(client.Request{Command: chat.Send{To: room.Name, Body: a.guestText}})
 	})
 }
 
-func (a *administration) deleteAndRestoreRoom() error {
+func (a *adminScenario) deleteAndRestoreRoom() error {
 	path, err := a.createBackup(a.victim, a.round)
 	if err != nil {
 		return err
@@ -298,29 +299,29 @@ func (a *administration) deleteAndRestoreRoom() error {
 			a.owner.failf("#%s can be read after its deletion", a.room)
 		}
 	}
-	return inOrder(a.command(a.victim, "room", "delete", a.room, "--confirm", a.room),
+	return inOrder(a.commandStep(a.victim, "room", "delete", a.room, "--confirm", a.room),
 		func() error { return a.awaitCall("a read of the deleted room", wantDeleted) },
-		a.command(a.victim, a.withKeys("room", "restore", a.room, "--from", path, "--with-members", "--yes")...),
-		func() error { return a.wantRoom(a.guest, a.ownerText, a.text) })
+		a.commandStep(a.victim, a.withIdentityFlags("room", "restore", a.room, "--from", path, "--with-members", "--yes")...),
+		func() error { return a.wantRoom(a.guest, a.ownerText, a.guestText) })
 }
 
-func (a *administration) wantRoom(reader *outsider, texts ...string) error {
+func (a *adminScenario) wantRoom(reader *unrecordedClient, texts ...string) error {
 	return a.awaitCall(reader.name+" to read the room", func() { reader.wantTexts("#"+a.room, texts) })
 }
 
-func (a *administration) signInAgain() (err error) {
+func (a *adminScenario) signInAgain() (err error) {
 	login := client.Request{Command: chat.Login{Name: a.guestName, Takeover: true}}
 	if a.guest, err = a.signInOutsider(a.victim, a.newOutsiderName("device"), login); err != nil {
 		return err
 	}
-	return a.wantRoom(a.guest, a.ownerText, a.text)
+	return a.wantRoom(a.guest, a.ownerText, a.guestText)
 }
 
-func (a *administration) wantGuestSignedOut() error { return a.wantSignedOut(a.guest) }
+func (a *adminScenario) wantGuestSignedOut() error { return a.wantSignedOut(a.guest) }
 
 // wantSignedOut requires that a device's next read fails, and then stops its client.
-func (a *administration) wantSignedOut(o *outsider) error {
-	defer o.exit()
+func (a *adminScenario) wantSignedOut(o *unrecordedClient) error {
+	defer o.shutDown()
 	reply, err := o.client.Ask(o.ctx, replica.History{With: "#" + a.room}, false)
 	code := reply.Code
 	if rejected, is := errors.AsType[*client.NotAppliedError](err); is {
@@ -332,8 +333,9 @@ func (a *administration) wantSignedOut(o *outsider) error {
 	return nil
 }
 
-// wantErased also has the final search of the disks look for the guest's message.
-func (a *administration) wantErased() error {
-	a.team.moderator.expectErased(a.text, true)
+// wantErased checks the guest's erasure, and adds the guest's message to the words that must be gone from all disks at
+// the end.
+func (a *adminScenario) wantErased() error {
+	a.team.moderator.expectErased(a.guestText, true)
 	return a.wantRoom(a.owner, a.ownerText)
 }

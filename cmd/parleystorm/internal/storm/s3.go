@@ -21,7 +21,7 @@ import (
 	"parley/internal/sys/bounded"
 )
 
-// An S3 service on the virtual network, and the procedure that moves attachments there and back.
+// This file runs an S3 service on the virtual network, and has the procedure that moves attachments there and back.
 
 const (
 	s3Name        = "s3.test"
@@ -29,9 +29,9 @@ const (
 	backupsBucket = "backups"
 	filesBucket   = "files"
 	bucketPrefix  = "chat/"
-	// s3BusyEvery is how many requests the service gets for each one that it rejects as overloaded.
+	// The service rejects one in s3BusyEvery requests as overloaded.
 	s3BusyEvery = 32
-	// s3Timeout has the service close its end of a silent connection within closedWithin.
+	// s3Timeout makes the service close a silent connection within closedWithin.
 	s3Timeout = 100 * time.Second
 )
 
@@ -40,21 +40,21 @@ func bucketURL(bucket string) string {
 }
 
 // startS3 serves the buckets until the machines are closed, if the plan needs one.
-func (c *machines) startS3() error {
-	if !c.plan.has(moveFilesProcedure) && (c.plan.backups == nil || !c.plan.backups.inBucket) {
+func (c *virtualCluster) startS3() error {
+	if !c.plan.hasKind(moveFilesProcedure) && (c.plan.backups == nil || !c.plan.backups.inBucket) {
 		return nil
 	}
 	return c.serveS3(func(s3 http.Handler) http.Handler {
 		if !c.plan.isContinuous() {
 			return s3
 		}
-		c.bucket = &backupBucket{c: c, indexes: map[string]uint64{}}
+		c.bucket = &backupBucket{c: c, indexByBackup: map[string]uint64{}}
 		return c.bucket.intercept(s3)
 	})
 }
 
 // serveS3 serves the buckets through the handler that intercept returns.
-func (c *machines) serveS3(intercept func(s3 http.Handler) http.Handler) error {
+func (c *virtualCluster) serveS3(intercept func(s3 http.Handler) http.Handler) error {
 	c.s3 = s3mem.New()
 	m := c.net.Add(s3Name)
 	process := m.NewProcess()
@@ -69,7 +69,8 @@ func (c *machines) serveS3(intercept func(s3 http.Handler) http.Handler) error {
 	return nil
 }
 
-// sometimesBusy also reads each request first, so that gofakes3 never waits for the network while it holds a lock.
+// sometimesBusy rejects some requests as overloaded. It reads each body in advance, so that gofakes3 never waits for
+// the network while it holds a lock.
 func sometimesBusy(s3 http.Handler) http.HandlerFunc {
 	var requests atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -84,7 +85,7 @@ func sometimesBusy(s3 http.Handler) http.HandlerFunc {
 }
 
 // installCredentials writes the access key into a server's directory, if there is an S3 service.
-func (c *machines) installCredentials(v *server) error {
+func (c *virtualCluster) installCredentials(v *server) error {
 	if c.s3 == nil {
 		return nil
 	}
@@ -93,29 +94,30 @@ func (c *machines) installCredentials(v *server) error {
 		os.WriteFile(filepath.Join(v.dir, "bucket-credentials"), []byte(text), 0o600))
 }
 
-// moveFiles follows docs/operating/file-storage.md: attachments move to a bucket for the round, and then back.
-func (c *machines) moveFiles(r *round) (func() error, error) {
+// moveFilesToBucketAndBack follows docs/operating/file-storage.md: attachments move to a bucket for the round, and then
+// back.
+func (c *virtualCluster) moveFilesToBucketAndBack(r *round) (func() error, error) {
 	hasNoGaps := func() error {
 		_, err := c.parleydAt(r.victim, "", "files", "--data", r.victim.dir)
 		return err
 	}
 	moveBack := func() error {
 		return inOrder(
-			c.command(r.victim, "files", "bucket", "off"),
+			c.commandStep(r.victim, "files", "bucket", "off"),
 			func() error { return c.pause(5 * time.Second) }, // uploads that had chosen the bucket finish
 			func() error { return c.await("the files to return from the bucket", hasNoGaps) },
 			c.emptyFilesBucket)
 	}
 	files := c.team.filesInState(fileAttached)
 	return moveBack, inOrder(
-		c.command(r.victim, "files", "bucket", bucketURL(filesBucket)),
+		c.commandStep(r.victim, "files", "bucket", bucketURL(filesBucket)),
 		func() error {
-			return c.await("the files to move to the bucket", func() error { return c.bucketLacks(files) })
+			return c.await("the files to move to the bucket", func() error { return c.checkBucketHasFiles(files) })
 		})
 }
 
-// objectsOfFiles returns the keys in the attachment bucket, by their last part.
-func (c *machines) objectsOfFiles() (map[string]string, error) {
+// attachmentObjectKeys returns the keys in the attachment bucket, by their last part.
+func (c *virtualCluster) attachmentObjectKeys() (map[string]string, error) {
 	list, err := c.s3.ListBucket(filesBucket, &gofakes3.Prefix{}, gofakes3.ListBucketPage{})
 	if err != nil {
 		return nil, notRunError{err}
@@ -127,9 +129,10 @@ func (c *machines) objectsOfFiles() (map[string]string, error) {
 	return keys, nil
 }
 
-// bucketLacks names the first file that a message still refers to, and whose object is missing or wrong.
-func (c *machines) bucketLacks(files []*sharedFile) error {
-	keys, err := c.objectsOfFiles()
+// checkBucketHasFiles returns an error for the first attachment that a message still refers to and whose object is
+// missing or wrong.
+func (c *virtualCluster) checkBucketHasFiles(files []*sharedFile) error {
+	keys, err := c.attachmentObjectKeys()
 	if err != nil {
 		return err
 	}
@@ -149,8 +152,8 @@ func (c *machines) bucketLacks(files []*sharedFile) error {
 	return nil
 }
 
-func (c *machines) emptyFilesBucket() error {
-	keys, err := c.objectsOfFiles()
+func (c *virtualCluster) emptyFilesBucket() error {
+	keys, err := c.attachmentObjectKeys()
 	for _, key := range keys {
 		_, failed := c.s3.DeleteObject(filesBucket, key)
 		err = errors.Join(err, failed)

@@ -44,7 +44,7 @@ var plannerWorkload = slices.Concat([]operation{
 	{"put-off", 2, func(p *person) bool { return p.manageScheduled(chat.PutOffReminder) }},
 	{"done", 1, func(p *person) bool { return p.manageScheduled(chat.ReminderDone) }},
 	{"cancel-secret", 1, func(p *person) bool {
-		secret := p.secret()
+		secret := p.newSecretWord()
 		due := time.Now().Add(farAhead).UnixMilli()
 		r := p.request(
 			client.Request{Command: chat.Schedule{Kind: chat.ScheduledMessage, To: p.name, Body: secret, Due: due}},
@@ -56,51 +56,51 @@ var plannerWorkload = slices.Concat([]operation{
 
 // scheduleChecker records all scheduled items and the messages that users have seen for them.
 type scheduleChecker struct {
-	mu          sync.Mutex
-	items       []*scheduledItem
-	seen        map[string]map[uint64]delivery // keyed by text, then log position
-	notices     map[string][]chat.Message      // notices from the servers, keyed by recipient
-	overdue     map[string]string              // what each author is still waiting for at the end
-	wrongClocks bool                           // a majority of clocks ran ahead at some point, so items may be early
-	restores    []restoreRecord
+	mu              sync.Mutex
+	items           []*scheduledItem
+	deliveries      map[string]map[uint64]delivery // keyed by text, then log position
+	notices         map[string][]chat.Message      // notices from the servers, keyed by recipient
+	overdue         map[string]string              // what each author is still waiting for at the end
+	wereClocksAhead bool                           // a majority of clocks ran ahead at some point, so items may be early
+	restores        []restoreRecord
 }
 
 // restoreRecord describes a restore or recovery. The new cluster puts inherited scheduled items on hold (chat.Held) if
 // they are due before the restore is confirmed.
 type restoreRecord struct {
-	fork                    uint64 // the last log position that survived
+	forkIndex               uint64 // the last log position that survived
 	confirmFrom, confirmEnd int64  // when parleyd confirm-restore ran, in Unix milliseconds
 }
 
 // scheduledItem is a scheduled message or reminder. Only its author modifies it.
 type scheduledItem struct {
-	id       chat.ScheduledID
-	to       string        // empty for a reminder to the author
-	versions []itemVersion // in log order
-	ended    uint64        // log position at which it was cancelled or marked as done
-	sentNow  []uint64
-	listed   chat.Scheduled // its entry in the author's final list; zero if absent
+	id               chat.ScheduledID
+	to               string        // empty for a reminder to the author
+	versions         []itemVersion // in log order
+	endPosition      uint64        // log position at which it was cancelled or marked as done
+	sendNowPositions []uint64
+	listed           chat.Scheduled // its entry in the author's final list; zero if absent
 }
 
 // itemVersion is an item's text and due time, starting at a log position.
 type itemVersion struct {
-	at, timedAt uint64 // positions of this command and of the last one that set the due time
-	text        string
-	due         int64
+	position, dueSetPosition uint64 // positions of this command and of the last one that set the due time
+	text                     string
+	dueMs                    int64
 }
 
 // delivery is a delivered item that a user has seen.
 type delivery struct {
-	at         uint64
-	text       string
-	date, seen int64 // the servers' timestamp and when a user first saw it, in Unix ms
+	position            uint64
+	text                string
+	dateMs, firstSeenMs int64 // the servers' timestamp and when a user first saw it, in Unix ms
 }
 
 // startPlanner starts a user's plannerWorkload on the same device: scheduling, user group mentions and custom emoji.
 func (p *person) startPlanner(seed, stream uint64) {
-	p.startTwin(seed, stream, func(twin *person) {
+	p.startConcurrentWorkload(seed, stream, func(twin *person) {
 		// Users edit the first message in #general, so make sure that it is not one whose text the test checks.
-		twin.do(chat.Send{To: chat.General, Body: twin.text()})
+		twin.do(chat.Send{To: chat.General, Body: twin.uniqueText()})
 		twin.work(plannerWorkload, maxPlannerThinking)
 		for !twin.hasNothingDue() && twin.sleep(10*pollEvery) {
 		}
@@ -116,7 +116,7 @@ func (p *person) randomDueTime() int64 {
 }
 
 func (p *person) schedule(c chat.Schedule) bool {
-	c.Body = "later" + p.text()
+	c.Body = "later" + p.uniqueText()
 	c.Due = p.randomDueTime()
 	r := p.request(client.Request{Command: c})
 	if r.Code != "" {
@@ -124,7 +124,7 @@ func (p *person) schedule(c chat.Schedule) bool {
 	}
 	at := uint64(r.Pos.Index)
 	it := &scheduledItem{id: chat.ScheduledID(r.Result.Seq), to: c.To, versions: []itemVersion{{at, at, c.Body, c.Due}}}
-	p.items = append(p.items, it)
+	p.scheduledItems = append(p.scheduledItems, it)
 	p.scheduled.mu.Lock()
 	defer p.scheduled.mu.Unlock()
 	p.scheduled.items = append(p.scheduled.items, it)
@@ -133,7 +133,7 @@ func (p *person) schedule(c chat.Schedule) bool {
 
 // recentItem returns one of the user's most recent items, or nil. The item may be due at this very moment.
 func (p *person) recentItem(mustBeOwn bool) *scheduledItem {
-	list := slices.DeleteFunc(slices.Clone(p.items), func(it *scheduledItem) bool { return mustBeOwn && it.to != "" })
+	list := slices.DeleteFunc(slices.Clone(p.scheduledItems), func(it *scheduledItem) bool { return mustBeOwn && it.to != "" })
 	if len(list) == 0 {
 		return nil
 	}
@@ -145,7 +145,7 @@ func (it *scheduledItem) newest() itemVersion { return it.versions[len(it.versio
 // versionAt returns the version in effect at a log position, or the first version if the item was created later.
 func (it *scheduledItem) versionAt(position uint64) itemVersion {
 	for _, v := range slices.Backward(it.versions) {
-		if v.at <= position {
+		if v.position <= position {
 			return v
 		}
 	}
@@ -159,7 +159,7 @@ func (p *person) changeScheduled() bool {
 	}
 	c := chat.ChangeScheduled{ID: it.id, Parts: chat.ScheduledParts(1 + p.random.IntN(3))}
 	if c.Parts&chat.ScheduledText != 0 {
-		c.Body = "later" + p.text()
+		c.Body = "later" + p.uniqueText()
 	}
 	if c.Parts&chat.ScheduledTime != 0 {
 		c.Due = p.randomDueTime()
@@ -174,13 +174,13 @@ func (p *person) changeScheduled() bool {
 // change records a new version. An empty text or a due time of 0 leaves that field unchanged.
 func (it *scheduledItem) change(at uint64, text string, due int64) {
 	v := it.newest()
-	v.at = at
+	v.position = at
 	if text != "" {
 		v.text = text
 	}
 	if due != 0 {
-		v.due = due
-		v.timedAt = at
+		v.dueMs = due
+		v.dueSetPosition = at
 	}
 	it.versions = append(it.versions, v)
 }
@@ -198,9 +198,9 @@ func (p *person) manageScheduled(op chat.ScheduledOp) bool {
 	case op == chat.PutOffReminder:
 		it.change(at, "", c.Due)
 	case op == chat.SendScheduledNow:
-		it.sentNow = append(it.sentNow, at)
+		it.sendNowPositions = append(it.sendNowPositions, at)
 	default:
-		it.ended = at
+		it.endPosition = at
 	}
 	return true
 }
@@ -225,27 +225,27 @@ func (p *person) hasNothingDue() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.overdue, p.name)
-	for _, it := range p.items {
+	for _, it := range p.scheduledItems {
 		it.listed = listed[it.id]
 		v := it.newest()
-		isNear := it.listed.State == chat.Pending && v.due < time.Now().Add(nearAhead).UnixMilli()
-		mayBeDropped := v.at != v.timedAt // editing the text cancels a pending failure notice
+		isNear := it.listed.State == chat.Pending && v.dueMs < time.Now().Add(nearAhead).UnixMilli()
+		mayBeDropped := v.position != v.dueSetPosition // editing the text cancels a pending failure notice
 		if isNear || it.listed.State == chat.SentLate {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is lost: it was due at %s, and still waits",
-				it.id, p.name, formatTime(v.due))
+				it.id, p.name, formatTime(v.dueMs))
 		} else if it.listed.State == chat.Failed && !mayBeDropped && !a.wasNotified(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s has failed, and nobody has said so", it.id, p.name)
-		} else if it.isDeliveredNote(p.name) && !a.wasNotified(p.name, it) {
+		} else if it.isDeliveredToAuthor(p.name) && !a.wasNotified(p.name, it) {
 			a.overdue[p.name] = fmt.Sprintf("item %d of %s is a note to self, and has arrived unnoticed", it.id, p.name)
 		}
 	}
 	return a.overdue[p.name] == ""
 }
 
-// isDeliveredNote reports whether the servers have delivered the item to its own author. The final read must then wait
-// for the accompanying notice.
-func (it *scheduledItem) isDeliveredNote(writer string) bool {
-	return it.to == writer && it.listed.ID == 0 && it.ended == 0 && len(it.sentNow) == 0
+// isDeliveredToAuthor reports whether the servers have delivered the item to its own author. The final read must then
+// wait for the accompanying notice.
+func (it *scheduledItem) isDeliveredToAuthor(writer string) bool {
+	return it.to == writer && it.listed.ID == 0 && it.endPosition == 0 && len(it.sendNowPositions) == 0
 }
 
 func formatTime(date int64) string { return time.UnixMilli(date).Format("15:04:05.000") }
@@ -255,7 +255,7 @@ func formatTime(date int64) string { return time.UnixMilli(date).Format("15:04:0
 func (a *scheduleChecker) wasNotified(writer string, it *scheduledItem) bool {
 	names := regexp.MustCompile(fmt.Sprintf(`Scheduled [a-z]+ %d\b|And [0-9]+ more`, it.id))
 	return slices.ContainsFunc(a.notices[writer], func(m chat.Message) bool {
-		return m.Index > it.newest().at && names.MatchString(m.Body)
+		return m.Index > it.newest().position && names.MatchString(m.Body)
 	})
 }
 
@@ -280,11 +280,11 @@ func (a *scheduleChecker) observe(reader string, m *chat.Message) {
 	if !strings.HasPrefix(text, "later") {
 		return
 	}
-	if a.seen[text] == nil {
-		a.seen[text] = map[uint64]delivery{}
+	if a.deliveries[text] == nil {
+		a.deliveries[text] = map[uint64]delivery{}
 	}
-	if _, known := a.seen[text][m.Index]; !known {
-		a.seen[text][m.Index] = delivery{m.Index, text, m.Date, time.Now().UnixMilli()}
+	if _, known := a.deliveries[text][m.Index]; !known {
+		a.deliveries[text][m.Index] = delivery{m.Index, text, m.Date, time.Now().UnixMilli()}
 	}
 }
 
@@ -292,28 +292,28 @@ func (a *scheduleChecker) observe(reader string, m *chat.Message) {
 func (a *scheduleChecker) allowEarlyDelivery() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.wrongClocks = true
+	a.wereClocksAhead = true
 }
 
-func (a *scheduleChecker) noteRestore(r restoreRecord) {
+func (a *scheduleChecker) recordRestore(r restoreRecord) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.restores = append(a.restores, r)
 }
 
-// checkHolding requires that an item is held if a restored cluster has inherited it and it was due before the restore
+// checkItemHold requires that an item is held if a restored cluster has inherited it and it was due before the restore
 // was confirmed, and that no other item is held.
-func (a *scheduleChecker) checkHolding(it *scheduledItem, messages map[uint64]delivery) error {
+func (a *scheduleChecker) checkItemHold(it *scheduledItem, messages map[uint64]delivery) error {
 	mayBeHeld := false
 	for _, r := range a.restores {
 		v := it.newest()
-		mayBeHeld = mayBeHeld || (v.timedAt <= r.fork && (v.due <= r.confirmEnd || a.wrongClocks))
+		mayBeHeld = mayBeHeld || (v.dueSetPosition <= r.forkIndex && (v.dueMs <= r.confirmEnd || a.wereClocksAhead))
 		for at := range messages {
 			v := it.versionAt(at)
-			isInherited := v.at <= r.fork && at > r.fork
-			if isInherited && v.due < r.confirmFrom && !slices.Contains(it.sentNow, at) {
+			isInherited := v.position <= r.forkIndex && at > r.forkIndex
+			if isInherited && v.dueMs < r.confirmFrom && !slices.Contains(it.sendNowPositions, at) {
 				return fmt.Errorf("is sent at position %d, although it was due before the restore of position %d was confirmed",
-					at, r.fork)
+					at, r.forkIndex)
 			}
 		}
 	}
@@ -331,13 +331,13 @@ func (a *scheduleChecker) check() (sent, failed int, err error) {
 	for _, it := range a.items {
 		messages := map[uint64]delivery{}
 		for _, v := range it.versions {
-			maps.Copy(messages, a.seen[v.text])
+			maps.Copy(messages, a.deliveries[v.text])
 		}
-		if err := errors.Join(a.checkHolding(it, messages), it.check(messages, a.wrongClocks)); err != nil {
+		if err := errors.Join(a.checkItemHold(it, messages), it.check(messages, a.wereClocksAhead)); err != nil {
 			return 0, 0, fmt.Errorf("scheduled item %d %w", it.id, err)
 		}
 		for at := range messages {
-			if !slices.Contains(it.sentNow, at) {
+			if !slices.Contains(it.sendNowPositions, at) {
 				sent++
 			}
 		}
@@ -357,27 +357,27 @@ func (it *scheduledItem) check(messages map[uint64]delivery, wrongClocks bool) e
 	for _, at := range slices.Sorted(maps.Keys(messages)) {
 		m := messages[at]
 		v := it.versionAt(at)
-		isEarly := m.date < v.due || (m.seen < v.due && !wrongClocks)
+		isEarly := m.dateMs < v.dueMs || (m.firstSeenMs < v.dueMs && !wrongClocks)
 		switch {
-		case used[v.timedAt] != 0:
-			return fmt.Errorf("is sent twice, at positions %d and %d", used[v.timedAt], at)
-		case it.ended != 0 && at > it.ended:
-			return fmt.Errorf("is sent at position %d, after its writer has ended it at %d", at, it.ended)
+		case used[v.dueSetPosition] != 0:
+			return fmt.Errorf("is sent twice, at positions %d and %d", used[v.dueSetPosition], at)
+		case it.endPosition != 0 && at > it.endPosition:
+			return fmt.Errorf("is sent at position %d, after its writer has ended it at %d", at, it.endPosition)
 		case m.text != v.text:
 			return fmt.Errorf("is sent as %q, and its text was %q by then", m.text, v.text)
-		case isEarly && !slices.Contains(it.sentNow, at):
+		case isEarly && !slices.Contains(it.sendNowPositions, at):
 			return fmt.Errorf("is early: it was due at %s, was seen at %s, and has the date %s",
-				formatTime(v.due), formatTime(m.seen), formatTime(m.date))
+				formatTime(v.dueMs), formatTime(m.firstSeenMs), formatTime(m.dateMs))
 		}
-		used[v.timedAt] = at
+		used[v.dueSetPosition] = at
 	}
 	v := it.newest()
 	isKept := slices.Contains([]chat.ScheduledState{chat.Pending, chat.Failed, chat.Held}, it.listed.State)
-	switch wasSent := used[v.timedAt] != 0; {
-	case it.ended != 0 && it.listed.ID != 0, wasSent && isKept:
+	switch wasSent := used[v.dueSetPosition] != 0; {
+	case it.endPosition != 0 && it.listed.ID != 0, wasSent && isKept:
 		return fmt.Errorf("is over, and its writer's list has %+v", it.listed)
-	case it.ended == 0 && !wasSent && !isKept:
-		return fmt.Errorf("is lost: it was due at %s, and is neither sent nor waiting", formatTime(v.due))
+	case it.endPosition == 0 && !wasSent && !isKept:
+		return fmt.Errorf("is lost: it was due at %s, and is neither sent nor waiting", formatTime(v.dueMs))
 	case isKept && it.listed.Body != v.text:
 		return fmt.Errorf("has the text %q in its writer's list, and not %q", it.listed.Body, v.text)
 	case it.listed.State == chat.Failed && !it.mayFailWith(it.listed.Cause, it.listed.Label):

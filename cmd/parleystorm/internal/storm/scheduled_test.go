@@ -29,11 +29,12 @@ func TestItemCheck(t *testing.T) {
 		"is over":               {messages: []delivery{right}, listed: chat.Pending},
 		`has the text ""`:       {listed: chat.Failed},
 	} {
-		it := scheduledItem{versions: []itemVersion{{10, 10, "a", 5000}}, ended: c.ended, listed: chat.Scheduled{State: c.listed}}
+		it := scheduledItem{versions: []itemVersion{{10, 10, "a", 5000}}, endPosition: c.ended,
+			listed: chat.Scheduled{State: c.listed}}
 		it.change(20, "b", 0)
 		messages := map[uint64]delivery{}
 		for _, m := range c.messages {
-			messages[m.at] = m
+			messages[m.position] = m
 		}
 		if got := fmt.Sprint(it.check(messages, false)); !strings.HasPrefix(got, want) {
 			t.Errorf("got %s, want %s", got, want)
@@ -61,10 +62,11 @@ func TestFailedItems(t *testing.T) {
 		{"#ops", chat.NotMember, "", []uint64{30}, "no scheduled item at its time"},
 	} {
 		listed := chat.Scheduled{State: chat.Failed, Body: "a", Cause: c.cause, Label: c.label}
-		a := scheduleChecker{seen: map[string]map[uint64]delivery{"b": {30: {30, "b", 5000, 5001}}}, items: []*scheduledItem{
-			{to: c.to, versions: []itemVersion{{10, 10, "a", 5000}}, listed: listed},
-			{to: "bob", versions: []itemVersion{{20, 20, "b", 5000}}, sentNow: c.sentNow},
-		}}
+		a := scheduleChecker{deliveries: map[string]map[uint64]delivery{"b": {30: {30, "b", 5000, 5001}}},
+			items: []*scheduledItem{
+				{to: c.to, versions: []itemVersion{{10, 10, "a", 5000}}, listed: listed},
+				{to: "bob", versions: []itemVersion{{20, 20, "b", 5000}}, sendNowPositions: c.sentNow},
+			}}
 		if _, _, err := a.check(); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
@@ -81,7 +83,7 @@ func TestRosterCheck(t *testing.T) {
 		{"m", "dan", chat.NotMentioned, false}: true, {"m", "dan", chat.NotMentioned, true}: false,
 	} {
 		r := mentionChecker{mentions: map[string]mention{"m": {15, "ann", []string{"dan"}}},
-			copies: map[receivedMention]bool{c: true},
+			received: map[receivedMention]bool{c: true},
 			changes: []memberChange{{20, chat.SetUserGroupMembers, []string{"cat"}},
 				{10, chat.AddToUserGroup, []string{"ann", "bob", "dan"}}}}
 		if _, err := r.check(); (err == nil) != passes {
@@ -92,7 +94,7 @@ func TestRosterCheck(t *testing.T) {
 
 // A restore keeps the log up to position 20 and is confirmed at 6000. Only inherited items that were due by then are held.
 func TestHoldingAfterRestore(t *testing.T) {
-	a := scheduleChecker{restores: []restoreRecord{{fork: 20, confirmFrom: 6000, confirmEnd: 6010}}}
+	a := scheduleChecker{restores: []restoreRecord{{forkIndex: 20, confirmFrom: 6000, confirmEnd: 6010}}}
 	for _, c := range []struct {
 		madeAt uint64
 		due    int64
@@ -113,7 +115,7 @@ func TestHoldingAfterRestore(t *testing.T) {
 			it.listed.State = chat.Held
 			clear(messages)
 		}
-		if got := fmt.Sprint(a.checkHolding(&it, messages)); !strings.HasPrefix(got, c.want) {
+		if got := fmt.Sprint(a.checkItemHold(&it, messages)); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

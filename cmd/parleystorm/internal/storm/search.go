@@ -19,7 +19,7 @@ import (
 
 // checkIndexes compares each member's search index with the ledger. It then has one member rebuild its index as the
 // troubleshooting guide describes, and compares that too. It returns the number of expected hits.
-func (c *machines) checkIndexes() (hits int, err error) {
+func (c *virtualCluster) checkIndexes() (hits int, err error) {
 	for _, v := range c.members() {
 		if err := c.checkIndex(v, &hits); err != nil {
 			return 0, fmt.Errorf("the search index of %v: %w", v, err)
@@ -38,7 +38,7 @@ func (c *machines) checkIndexes() (hits int, err error) {
 	return hits, nil
 }
 
-func (c *machines) deleteIndex(v *server) error {
+func (c *virtualCluster) deleteIndex(v *server) error {
 	const noticed = "search is temporarily unavailable on this server"
 	before := v.countInLog(noticed)
 	if err := os.RemoveAll(filepath.Join(v.dir, "search")); err != nil {
@@ -54,15 +54,15 @@ func (c *machines) deleteIndex(v *server) error {
 
 // searcher is a user whose reads all go to one server.
 type searcher struct {
-	*machines
-	client   *client.Client
-	address  string
-	readable []messageKey // the ledger's messages that the user may read
-	hits     *int
+	*virtualCluster
+	client           *client.Client
+	address          string
+	readableMessages []messageKey // the ledger's messages that the user may read
+	hitCount         *int
 }
 
 // checkIndex has each user search for all messages, and by prefix for their own and for one other kind.
-func (c *machines) checkIndex(v *server, hits *int) error {
+func (c *virtualCluster) checkIndex(v *server, hits *int) error {
 	others := slices.Concat([]string{"chatter", "post"}, pageNames)
 	for i, name := range slices.Concat([]string{bossName}, names, []string{roamerName}) {
 		cfg := client.Config{Servers: []string{v.advertised}, Secret: secretOf(name), Network: c.device(name).Process,
@@ -72,7 +72,7 @@ func (c *machines) checkIndex(v *server, hits *int) error {
 		if err != nil {
 			return notRunError{err}
 		}
-		s := &searcher{machines: c, client: reader, address: v.advertised, hits: hits}
+		s := &searcher{virtualCluster: c, client: reader, address: v.advertised, hitCount: hits}
 		err = s.check(name, others[i%len(others)])
 		if err := errors.Join(err, reader.Close()); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -82,14 +82,14 @@ func (c *machines) checkIndex(v *server, hits *int) error {
 }
 
 func (s *searcher) check(prefixes ...string) error {
-	if err := s.await("the index to catch up", s.lags); err != nil {
+	if err := s.await("the index to catch up", s.checkCaughtUp); err != nil {
 		return err
 	}
 	if err := s.listReadable(); err != nil {
 		return err
 	}
 	for _, prefix := range prefixes {
-		err := s.wantAll(replica.Search{Words: prefix + "*"}, func(_ *entry, text string) bool {
+		err := s.wantAllMatchesFound(replica.Search{Words: prefix + "*"}, func(_ *ledgerMessage, text string) bool {
 			return strings.HasPrefix(text, prefix)
 		})
 		if err != nil {
@@ -98,11 +98,11 @@ func (s *searcher) check(prefixes ...string) error {
 	}
 	own := prefixes[0]
 	return errors.Join(
-		s.wantAll(replica.Search{Since: 1}, func(*entry, string) bool { return true }),
-		s.wantAll(replica.Search{From: own, With: replica.HasFile}, func(e *entry, _ string) bool {
+		s.wantAllMatchesFound(replica.Search{Since: 1}, func(*ledgerMessage, string) bool { return true }),
+		s.wantAllMatchesFound(replica.Search{From: own, With: replica.HasFile}, func(e *ledgerMessage, _ string) bool {
 			return e.author == own && e.hasFile
 		}),
-		s.wantAll(replica.Search{From: own, With: replica.IsThread}, func(e *entry, _ string) bool {
+		s.wantAllMatchesFound(replica.Search{From: own, With: replica.IsThread}, func(e *ledgerMessage, _ string) bool {
 			return e.author == own && e.inThread
 		}),
 		s.wantNoOldWords(own),
@@ -121,10 +121,10 @@ func (s *searcher) ask(q replica.Query) (replica.Reply, error) {
 	return r, err
 }
 
-func (s *searcher) lags() error {
+func (s *searcher) checkCaughtUp() error {
 	r, err := s.ask(replica.Search{Words: "nothing"})
-	if err == nil && uint64(r.Found.Indexed) < s.ledger.highest {
-		err = fmt.Errorf("it is at position %d of %d", r.Found.Indexed, s.ledger.highest)
+	if err == nil && uint64(r.Found.Indexed) < s.ledger.highestPosition {
+		err = fmt.Errorf("it is at position %d of %d", r.Found.Indexed, s.ledger.highestPosition)
 	}
 	return err
 }
@@ -142,14 +142,14 @@ func (s *searcher) listReadable() error {
 		}
 		more = r.Listing.More
 	}
-	s.readable = slices.DeleteFunc(s.ledger.places(), func(at messageKey) bool {
-		from, isListed := first[at.in]
-		return !isListed || at.seq < from || s.ledger.mayBeErased(at, s.ledger.highest)
+	s.readableMessages = slices.DeleteFunc(s.ledger.sortedKeys(), func(at messageKey) bool {
+		from, isListed := first[at.conversation]
+		return !isListed || at.seq < from || s.ledger.mayBeErased(at, s.ledger.highestPosition)
 	})
 	return nil
 }
 
-// find returns the gists of all hits.
+// find returns the unique part of the text of each hit.
 func (s *searcher) find(q replica.Search) (map[messageKey]string, error) {
 	found := map[messageKey]string{}
 	for q.Limit = 100; ; {
@@ -162,7 +162,7 @@ func (s *searcher) find(q replica.Search) (map[messageKey]string, error) {
 			if _, twice := found[at]; twice {
 				return nil, fmt.Errorf("a search finds %.40q twice", hit.Message.Body)
 			}
-			found[at] = gist(hit.Message.Body)
+			found[at] = uniquePart(hit.Message.Body)
 		}
 		if q.Before = r.Found.Next; q.Before == 0 {
 			return found, nil
@@ -170,23 +170,23 @@ func (s *searcher) find(q replica.Search) (map[messageKey]string, error) {
 	}
 }
 
-// wantAll requires a search to find each readable message that matches, with its present text.
-func (s *searcher) wantAll(q replica.Search, matches func(e *entry, text string) bool) error {
+// wantAllMatchesFound requires a search to find each readable message that matches, with its present text.
+func (s *searcher) wantAllMatchesFound(q replica.Search, matches func(e *ledgerMessage, text string) bool) error {
 	found, err := s.find(q)
 	if err != nil {
 		return err
 	}
-	for _, at := range s.readable {
+	for _, at := range s.readableMessages {
 		e := s.ledger.entries[at]
-		text := e.textAt(s.ledger.highest)
+		text := e.textAt(s.ledger.highestPosition)
 		if text == "" || !matches(e, text) {
 			continue
 		}
 		if found[at] != text {
 			return fmt.Errorf("a search misses %.40q, which is message %d of conversation %d: %+v finds %.40q there",
-				text, at.seq, at.in, q, found[at])
+				text, at.seq, at.conversation, q, found[at])
 		}
-		*s.hits++
+		*s.hitCount++
 	}
 	return nil
 }
@@ -194,19 +194,19 @@ func (s *searcher) wantAll(q replica.Search, matches func(e *entry, text string)
 // wantNoOldWords searches for some of the words that the user's edits have replaced, and for their replacements.
 func (s *searcher) wantNoOldWords(author string) error {
 	const mostEdited = 8
-	edited := slices.DeleteFunc(slices.Clone(s.readable), func(at messageKey) bool {
+	edited := slices.DeleteFunc(slices.Clone(s.readableMessages), func(at messageKey) bool {
 		e := s.ledger.entries[at]
-		return e.author != author || len(e.texts) < 2 || e.textAt(s.ledger.highest) == ""
+		return e.author != author || len(e.textByPosition) < 2 || e.textAt(s.ledger.highestPosition) == ""
 	})
 	for i := 0; i < len(edited); i += 1 + len(edited)/mostEdited {
 		e := s.ledger.entries[edited[i]]
-		for _, text := range e.texts {
+		for _, text := range e.textByPosition {
 			word, _, _ := strings.Cut(text, " ")
 			found, err := s.find(replica.Search{Words: word})
 			if err != nil {
 				return err
 			}
-			present := e.textAt(s.ledger.highest)
+			present := e.textAt(s.ledger.highestPosition)
 			if _, isHit := found[edited[i]]; isHit != (text == present) {
 				return fmt.Errorf("a message was edited to %.40q, and a search for %q finds it: %t", present, word, isHit)
 			}

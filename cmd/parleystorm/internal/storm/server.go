@@ -23,7 +23,7 @@ import (
 )
 
 // platform runs the servers, either as real processes (process.go) or on machines in virtual time
-// (machines.go).
+// (virtual_cluster.go).
 type platform interface {
 	// assignAddresses allocates a new server's addresses.
 	assignAddresses(v *server) error
@@ -34,25 +34,25 @@ type platform interface {
 
 	// start starts a server without waiting for it to be ready.
 	start(v *server) error
-	// end sends a signal to all of the servers at once, and waits for them to exit.
-	end(signal syscall.Signal, servers ...*server) error
-	runs(v *server) bool
+	// signalAndWait sends a signal to all of the servers at once, and waits for them to exit.
+	signalAndWait(signal syscall.Signal, servers ...*server) error
+	isRunning(v *server) bool
 	freeze(v *server) (thaw func() error)
-	// cut holds back traffic in the directions for which blocks returns true. heal ends the partition and reports
+	// partition holds back traffic in the directions for which blocks returns true. heal ends the partition and reports
 	// whether any data was held.
-	cut(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool))
+	partition(r *round, blocks func(from, to endpointID) bool) (heal func() (held bool))
 	// waitDuringFault waits for d while a fault is active, and then returns the test's failure, if any.
 	waitDuringFault(d time.Duration) error
 
 	// checkExit returns an error if a server has exited unexpectedly.
 	checkExit(v *server) error
-	// excuses reports whether an error that a server logged is expected.
-	excuses(v *server, logged []byte) bool
-	// showStore makes the files in a server's data directory match what the server sees, so that the test can inspect
+	// isExpectedLogError reports whether an error that a server logged is expected.
+	isExpectedLogError(v *server, logged []byte) bool
+	// exposeStore makes the files in a server's data directory match what the server sees, so that the test can inspect
 	// them.
-	showStore(v *server) error
-	// connections returns the number of TLS connections so far.
-	connections() int64
+	exposeStore(v *server) error
+	// tlsConnectionCount returns the number of TLS connections so far.
+	tlsConnectionCount() int64
 }
 
 // server is a current or former member of the cluster.
@@ -62,9 +62,9 @@ type server struct {
 	dir        string
 	listen     string // the address that it listens on
 	advertised string // the address at which others reach it
-	web        string // the URL for webhooks, which bypasses the proxy
-	leaving    bool   // removed or being removed
-	starts     atomic.Int64
+	webURL     string // the URL for webhooks, which bypasses the proxy
+	isRemoved  bool   // removed or being removed
+	startCount atomic.Int64
 	logOffset  int64            // bytes of its log that readLogs has already checked
 	process    *process.Process // only on the processes platform; nil while stopped
 }
@@ -75,7 +75,7 @@ func (v *server) logPath() string        { return v.dir + ".log" }
 
 // wasRemoved reports whether a server's exit code and final log lines show that it exited because the test removed it.
 func (v *server) wasRemoved(code int, last string) bool {
-	return v.leaving && code == exitcode.Config && strings.Contains(last, "was removed")
+	return v.isRemoved && code == exitcode.Config && strings.Contains(last, "was removed")
 }
 
 // exitCodeOf returns the exit code that corresponds to a command's error, or -1 if the command did not run.
@@ -98,7 +98,7 @@ func (s *storm) stopServers(signal syscall.Signal, servers ...*server) (restart 
 		}
 		return err
 	}
-	return restart, s.end(signal, servers...)
+	return restart, s.signalAndWait(signal, servers...)
 }
 
 var (
@@ -129,7 +129,7 @@ func (s *storm) readLogs() error {
 			return fmt.Errorf("%v crashed:\n%s", v, logExcerpt(v.logPath()))
 		}
 		for _, line := range errorLinePattern.FindAll(text, -1) {
-			if !s.excuses(v, line) {
+			if !s.isExpectedLogError(v, line) {
 				return fmt.Errorf("%v logged an error:\n%s", v, line)
 			}
 		}

@@ -37,15 +37,15 @@ type storm struct {
 	out   io.Writer
 	began time.Time
 
-	poll time.Duration // the polling interval of await
+	pollInterval time.Duration // the polling interval of await
 	// recoveryDeadline is the time at which every wait after a fault fails, regardless of --patience. It is zero unless
 	// the test runs in virtual time.
 	recoveryDeadline time.Time
 	// extendWait, if set, is called when a wait is overdue. It reports whether an injected fault explains the delay.
 	extendWait func() bool
 	// noRetries requires operator commands to succeed at the first attempt.
-	noRetries bool
-	single    bool // bootstrap creates one server instead of three
+	noRetries    bool
+	hasOneServer bool // bootstrap creates one server instead of three
 
 	servers         []*server // all current and former servers, in creation order
 	team            *team
@@ -55,7 +55,7 @@ type storm struct {
 }
 
 func newStorm(ctx context.Context, o Options, dir string, out io.Writer) *storm {
-	s := &storm{Options: o, dir: dir, out: out, poll: pollEvery, effectiveFaults: map[string]int{}}
+	s := &storm{Options: o, dir: dir, out: out, pollInterval: pollEvery, effectiveFaults: map[string]int{}}
 	s.ctx, s.fail = context.WithCancelCause(ctx)
 	return s
 }
@@ -67,7 +67,7 @@ func Run(ctx context.Context, o Options, dir string, out io.Writer) (err error) 
 		return notRunError{err}
 	}
 	defer log.Close()
-	s := &processes{storm: newStorm(ctx, o, dir, io.MultiWriter(log, out)), program: o.Parleyd}
+	s := &processCluster{storm: newStorm(ctx, o, dir, io.MultiWriter(log, out)), program: o.Parleyd}
 	defer s.fail(nil)
 	s.platform = s
 	s.net = newNetwork(s.fail)
@@ -97,15 +97,15 @@ func (s *storm) withLoggedErrors(err error) error {
 	return err
 }
 
-func (s *processes) run() error {
+func (s *processCluster) run() error {
 	s.began = time.Now()
-	if err := s.bootstrap(initOpen); err != nil {
+	if err := s.bootstrap(openInitArgs); err != nil {
 		return err
 	}
 	s.team = newTeam(s.ctx, chatWorkload(), s.fail)
 	trouble := s.injectFaults
 	if s.Files > 0 {
-		trouble = s.drill
+		trouble = s.runFileStorageTest
 	}
 	if err := s.record(func() error { return s.runUntilCovered(trouble) }); err != nil {
 		if errors.As(err, new(*waitError)) { // a wrong response may explain why the users never finished
@@ -124,7 +124,7 @@ func (s *processes) run() error {
 func (s *storm) compareStores() error {
 	err := s.compareFiles()
 	if err == nil && s.testsErasure() {
-		err = s.searchSecrets()
+		err = s.checkErasedWordsAreGone()
 	}
 	if err == nil && s.Files > 0 {
 		err = s.backUp()
@@ -154,16 +154,16 @@ func (s *storm) withRecorder(work func(*recording.Recorder) error) (err error) {
 
 // record runs the users' workload and records the history while trouble injects faults.
 func (s *storm) record(trouble func() error) error {
-	return s.withRecorder(func(recorder *recording.Recorder) error { return s.chatDuring(trouble, recorder) })
+	return s.withRecorder(func(recorder *recording.Recorder) error { return s.runWorkloadDuring(trouble, recorder) })
 }
 
-func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) error {
+func (s *storm) runWorkloadDuring(trouble func() error, recorder *recording.Recorder) error {
 	if s.Files > 0 {
-		s.team.fileWorkload = drillWorkload(&s.team.uploadsDue)
+		s.team.fileWorkload = fileStorageWorkload(&s.team.uploadsDue)
 	} else {
 		s.team.workload = slices.Concat(s.team.workload, erasingWorkload)
 		s.team.fileWorkload = fileWorkload
-		s.team.isEveryday = true
+		s.team.hasPlannerWorkloads = true
 	}
 	if err := s.team.start(s.servers[0].dir, s.Seed, recorder); err != nil {
 		return err
@@ -187,13 +187,13 @@ func (s *storm) chatDuring(trouble func() error, recorder *recording.Recorder) e
 		return errors.New("the storm did too little: nobody has read a message with reactions, replies or a pin")
 	}
 	recorder.Phase(lin.PhaseDrained)
-	return s.checkEveryday()
+	return s.checkScheduledAndMentions()
 }
 
-// checkEveryday checks scheduled messages and user group mentions.
-func (s *storm) checkEveryday() error {
+// checkScheduledAndMentions checks scheduled messages and user group mentions.
+func (s *storm) checkScheduledAndMentions() error {
 	t := s.team
-	if !t.isEveryday {
+	if !t.hasPlannerWorkloads {
 		return nil
 	}
 	sent, failed, err := t.scheduled.check()
@@ -253,13 +253,13 @@ func (s *storm) awaitProgress(when string) error {
 // restarts the timeout.
 func (s *storm) awaitTeam() error {
 	s.team.finish()
-	for s.team.unfinished() != nil {
+	for s.team.checkAllFinished() != nil {
 		before := s.team.finalReadProgress.Load()
 		err := s.await("people to finish", func() error {
 			if s.team.finalReadProgress.Load() > before {
 				return nil
 			}
-			return s.team.unfinished()
+			return s.team.checkAllFinished()
 		})
 		if err != nil {
 			return err
@@ -280,7 +280,7 @@ func (s *storm) await(what string, obstacle func() error) error {
 		if err == nil {
 			return s.check()
 		}
-		if failure := s.pause(s.poll); failure != nil {
+		if failure := s.pause(s.pollInterval); failure != nil {
 			return failure
 		}
 		waited += min(time.Since(begin), time.Second)
@@ -344,21 +344,21 @@ func (s *storm) printStats(describe func(byName map[string]int) string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s.printStat("time", "%v; the slowest command took %v",
-		time.Since(s.began).Round(time.Second), t.slowest.Round(time.Millisecond))
+		time.Since(s.began).Round(time.Second), t.slowestLatency.Round(time.Millisecond))
 	s.printStat("faults", "%s", formatCounts(s.effectiveFaults))
 	s.printStat("operations", "%s", describe(t.succeeded))
 	s.printStat("events", "%s", formatCounts(t.events))
 	s.printStat("activities", "%d messages; %d reads of them were as the commands made them",
 		len(t.activityChanges), t.activitiesChecked.Load())
 	if t.moderator != nil {
-		s.printStat("posts", "%d were acknowledged, and each is there once", len(t.posts))
+		s.printStat("posts", "%d were acknowledged, and each is there once", len(t.postSeqByText))
 	}
 	var starts int64
 	for _, v := range s.servers {
-		starts += v.starts.Load()
+		starts += v.startCount.Load()
 	}
 	s.printStat("servers", "%d, started %d times; %d terms; %d TLS connections",
-		len(s.servers), starts, s.term, s.connections())
+		len(s.servers), starts, s.term, s.tlsConnectionCount())
 }
 
 // checkHistory verifies the recorded history with Porcupine and the audits.

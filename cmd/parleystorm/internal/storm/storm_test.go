@@ -116,7 +116,7 @@ func TestTooLittle(t *testing.T) {
 	team.people = []*person{ann}
 	progress := team.progress()
 	silent := progress()
-	ann.acked.Add(100)
+	ann.ackedCommands.Add(100)
 	deaf := progress()
 	ann.lastEvent.Add(100)
 	if silent == nil || deaf == nil || progress() != nil {
@@ -140,7 +140,7 @@ func TestCheckPosts(t *testing.T) {
 		ann := &person{name: "ann", team: newTeam(t.Context(), nil, func(err error) {
 			failure = errors.Join(failure, err)
 		})}
-		ann.posts = map[string]uint64{"p1": 4, "p2": 6}
+		ann.postSeqByText = map[string]uint64{"p1": 4, "p2": 6}
 		ann.checkPosts(slices.Values(read))
 		if (failure == nil) != (want == "") || !strings.Contains(fmt.Sprint(failure), want) {
 			t.Errorf("got %v, want %q", failure, want)
@@ -204,7 +204,7 @@ func TestCheckDownload(t *testing.T) {
 		{"bob", "bob", fileDeleted, fileDeleted, right, nil, "was taken back"},
 		{"cat", "bob", fileAttached, fileAttached, right, nil, "somebody else"},
 	} {
-		f := &sharedFile{File: chat.File{Size: 100}, seed: 7, by: &person{name: "ann"}, message: message{to: c.to}}
+		f := &sharedFile{File: chat.File{Size: 100}, seed: 7, sender: &person{name: "ann"}, message: message{to: c.to}}
 		f.state.Store(c.after)
 		if got := fmt.Sprint(
 			f.checkDownload(c.reader, c.before == fileDeleted, c.got, c.err),

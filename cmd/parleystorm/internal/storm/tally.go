@@ -8,25 +8,25 @@ import (
 	"time"
 )
 
-// Tally adds up the storms of one run.
+// Tally accumulates the statistics of the runs in virtual time.
 type Tally struct {
-	Seeds int // the caller counts them, because a seed can have several storms
+	Seeds int // counted by the caller, because a seed can have several runs
 
-	virtualTime, realTime       time.Duration
-	happened, succeeded, events map[string]int
+	virtualTime, realTime              time.Duration
+	effectiveFaults, succeeded, events map[string]int
 }
 
 // NewTally returns an empty tally.
 func NewTally() *Tally {
-	return &Tally{happened: map[string]int{}, succeeded: map[string]int{}, events: map[string]int{}}
+	return &Tally{effectiveFaults: map[string]int{}, succeeded: map[string]int{}, events: map[string]int{}}
 }
 
-// Add counts a storm's time, and what it covered if it passed.
+// Add adds a run's duration and, if the run passed, its coverage.
 func (a *Tally) Add(o *Outcome) {
 	a.virtualTime += o.virtualTime
 	a.realTime += o.realTime
 	if o.Err == nil {
-		addCounts(a.happened, o.storm.effectiveFaults)
+		addCounts(a.effectiveFaults, o.storm.effectiveFaults)
 		addCounts(a.succeeded, o.storm.team.succeeded)
 		addCounts(a.events, o.storm.team.events)
 	}
@@ -44,13 +44,13 @@ func (a *Tally) Speedup() float64 { return a.virtualTime.Seconds() / a.realTime.
 // String returns the totals.
 func (a *Tally) String() string {
 	return fmt.Sprintf("%d seeds: %v of virtual time in %v\nfaults: %s", a.Seeds, a.virtualTime.Round(time.Minute),
-		a.realTime.Round(time.Second), formatCounts(a.happened))
+		a.realTime.Round(time.Second), formatCounts(a.effectiveFaults))
 }
 
-// Lacks names what no storm has reached.
+// Lacks returns an error that names the faults, operations or events that no run has covered.
 func (a *Tally) Lacks(kinds Kinds) error {
 	for _, k := range kinds {
-		if a.happened[k.name] == 0 {
+		if a.effectiveFaults[k.name] == 0 {
 			return fmt.Errorf("the storms did too little: the fault %s had no effect in %d seeds", k.name, a.Seeds)
 		}
 	}

@@ -41,10 +41,10 @@ type team struct {
 	stop context.CancelFunc
 	fail func(error)
 	// keys holds the current members' addresses and public keys, for new devices.
-	keys            atomic.Pointer[trust.ClusterKeys]
-	webhookURLs     atomic.Pointer[[]string]                    // webhook URLs of the current members
-	hooks           *http.Transport                             // used by the webhook senders
-	configureClient func(name string, cfg *client.Config) error // customises a new device's client
+	keys             atomic.Pointer[trust.ClusterKeys]
+	webhookURLs      atomic.Pointer[[]string]                    // webhook URLs of the current members
+	webhookTransport *http.Transport                             // used by the webhook senders
+	configureClient  func(name string, cfg *client.Config) error // customises a new device's client
 	// Called when an upload is acknowledged; nil with real processes.
 	checkStored       func(*sharedFile)
 	record            func(client.Observation)
@@ -69,24 +69,24 @@ type team struct {
 
 	mu              sync.Mutex
 	rooms           []string  // the newest rooms, which users post in
-	popular         []message // a few messages that all users react to, to cause contention
+	popularMessages []message // a few messages that all users react to, to cause contention
 	activityChanges map[messageKey][]activityChange
-	shared          []*sharedFile // in the order in which they were sent
+	sharedFiles     []*sharedFile // in the order in which they were sent
 	filesAt         map[messageKey][]*sharedFile
 	succeeded       map[string]int // counts by operation name
 	events          map[string]int // counts by event kind
-	slowest         time.Duration  // the highest command latency
+	slowestLatency  time.Duration  // the highest command latency
 
 	roomToDelete string          // the moderator's current short-lived room
-	secrets      map[string]bool // words that must be on no server at the end
+	erasedWords  map[string]bool // words that must be on no server at the end
 
-	posts map[string]uint64 // sequence numbers of acknowledged webhook posts, by text
+	postSeqByText map[string]uint64 // sequence numbers of acknowledged webhook posts, by text
 
-	isEveryday    bool // the scheduling and user group workloads are enabled
-	seed          uint64
-	scheduled     scheduleChecker
-	groupMentions mentionChecker
-	customEmoji   map[string]chat.FileID
+	hasPlannerWorkloads bool // the scheduling and user group workloads are enabled
+	seed                uint64
+	scheduled           scheduleChecker
+	groupMentions       mentionChecker
+	customEmoji         map[string]chat.FileID
 }
 
 // person is a simulated user: an account with one device. One goroutine runs its workload and another reads its feed.
@@ -98,17 +98,17 @@ type person struct {
 	page   requester // replaces client for a user of the emulated web app
 	random *rand.Rand
 
-	textCount int                 // the number of unique texts generated so far
-	sent      []message           // the user's most recent messages
-	ownRoom   string              // the room that the user created last, unless it is archived
-	ownRoomID chat.ConversationID // set only for the moderator
-	hook      hook                // set only for a webhook sender
-	items     []*scheduledItem    // the items that the user has scheduled
-	ownEmoji  []string
+	textCount      int                 // the number of unique texts generated so far
+	sentMessages   []message           // the user's most recent messages
+	ownRoom        string              // the room that the user created last, unless it is archived
+	ownRoomID      chat.ConversationID // set only for the moderator
+	hook           webhook             // set only for a webhook sender
+	scheduledItems []*scheduledItem    // the items that the user has scheduled
+	ownEmoji       []string
 
-	acked     atomic.Int64  // commands that have had a definite response
-	lastEvent atomic.Uint64 // number of the last event from the feed
-	finished  atomic.Bool
+	ackedCommands atomic.Int64  // commands that have had a definite response
+	lastEvent     atomic.Uint64 // number of the last event from the feed
+	finished      atomic.Bool
 }
 
 // requester sends a user's commands, queries and file transfers to the cluster.
@@ -135,13 +135,13 @@ type message struct {
 var firstOfGeneral = message{chat.Where{Name: "#general"}, 1, "#general"}
 
 func newTeam(ctx context.Context, workload []operation, fail func(error)) *team {
-	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popular: []message{firstOfGeneral},
+	t := &team{fail: fail, workload: workload, rooms: []string{"#general"}, popularMessages: []message{firstOfGeneral},
 		activityChanges: map[messageKey][]activityChange{}, filesAt: map[messageKey][]*sharedFile{}, succeeded: map[string]int{},
-		events:  map[string]int{},
-		secrets: map[string]bool{}, posts: map[string]uint64{}, hooks: hookTransport()}
-	t.scheduled = scheduleChecker{seen: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{},
+		events:      map[string]int{},
+		erasedWords: map[string]bool{}, postSeqByText: map[string]uint64{}, webhookTransport: hookTransport()}
+	t.scheduled = scheduleChecker{deliveries: map[string]map[uint64]delivery{}, notices: map[string][]chat.Message{},
 		overdue: map[string]string{}}
-	t.groupMentions = mentionChecker{mentions: map[string]mention{}, copies: map[receivedMention]bool{}}
+	t.groupMentions = mentionChecker{mentions: map[string]mention{}, received: map[receivedMention]bool{}}
 	t.customEmoji = map[string]chat.FileID{}
 	t.configureClient = func(string, *client.Config) error { return nil }
 	t.setPace(1)
@@ -217,7 +217,7 @@ func (t *team) progress() func() error {
 	var acked []int64
 	var event []uint64
 	for _, p := range t.people {
-		acked = append(acked, p.acked.Load())
+		acked = append(acked, p.ackedCommands.Load())
 		event = append(event, p.lastEvent.Load())
 	}
 	return func() error {
@@ -225,7 +225,7 @@ func (t *team) progress() func() error {
 			if t.availability.exempts(p.name) {
 				continue
 			}
-			if p.acked.Load() < acked[i]+5 {
+			if p.ackedCommands.Load() < acked[i]+5 {
 				return fmt.Errorf("%s gets no answers", p.name)
 			}
 			if p.lastEvent.Load() < event[i]+5 {
@@ -255,7 +255,7 @@ func (t *team) missingCoverage() error {
 	if t.moderator != nil {
 		wanted = append(wanted, operationNames(moderatorWorkload, senderWorkload)...)
 	}
-	if t.isEveryday {
+	if t.hasPlannerWorkloads {
 		wanted = append(wanted, operationNames(plannerWorkload, groupAdminWorkload)...)
 	}
 	return coverageError(wanted, t.succeeded, expectedEvents, t.events)
@@ -293,7 +293,7 @@ func (t *team) finish() {
 	t.setPace(1)
 }
 
-func (t *team) unfinished() error {
+func (t *team) checkAllFinished() error {
 	if err := t.scheduled.overdueError(); err != nil {
 		return err
 	}
@@ -347,23 +347,23 @@ func (p *person) run() {
 		p.writers.Add(1)
 		p.done.Go(twin.handleFiles)
 	}
-	if p.isEveryday {
+	if p.hasPlannerWorkloads {
 		p.startPlanner(p.seed, plannerStreams+uint64(slices.Index(names, p.name)))
 	}
 	p.work(p.workload, maxThinkTime)
-	p.send(p.name, p.text()) // commands apply in order, so this settles any abandoned ones
+	p.send(p.name, p.uniqueText()) // commands apply in order, so this settles any abandoned ones
 	p.stopWriting()
 	p.readEverything()
-	if p.isEveryday {
+	if p.hasPlannerWorkloads {
 		p.checkEmoji()
 	}
 	p.drain(feed)
 	p.finished.Store(true)
 }
 
-// startTwin runs do concurrently as the same user and device, with its own random stream. It may be called only once
-// per user, because two twins would generate the same texts.
-func (p *person) startTwin(seed, stream uint64, do func(twin *person)) {
+// startConcurrentWorkload runs do concurrently as the same user and device, with its own random stream. It may be
+// called only once per user, because two twins would generate the same texts.
+func (p *person) startConcurrentWorkload(seed, stream uint64, do func(twin *person)) {
 	const firstText = 4e8 // above the numbers in the user's other texts
 	twin := &person{team: p.team, name: p.name, client: p.client, random: rand.New(rand.NewPCG(seed, stream)),
 		textCount: firstText}
@@ -463,7 +463,7 @@ func (p *person) drain(feed *client.Feed) {
 // start submits a request, which the client retries until it has a definite outcome. It returns a function that waits
 // for the response.
 func (p *person) start(r client.Request) (wait func() replica.Reply) {
-	leave := p.passGate(r.Command)
+	leave := p.waitForRestoreGate(r.Command)
 	begin := time.Now()
 	outcome := make(chan client.Outcome, 1)
 	answered := p.expectResponse(p.name, cmp.Or[any](r.Command, r.Query))
@@ -491,9 +491,9 @@ func (p *person) request(r client.Request) replica.Reply { return p.start(r)() }
 
 func (p *person) recordResponse(r client.Request, took time.Duration) {
 	if r.Command != nil {
-		p.acked.Add(1)
+		p.ackedCommands.Add(1)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.slowest = max(p.slowest, took)
+		p.slowestLatency = max(p.slowestLatency, took)
 	}
 }

@@ -23,8 +23,8 @@ import (
 const (
 	// snapshotRetryWithin covers a sender's longest pause between snapshots, which is 32 s, and the next transfer.
 	snapshotRetryWithin = time.Minute
-	// leftoversWithin is how long a healthy server may keep a leftover. A purge discards an unused snapshot after two
-	// minutes, so this must be shorter.
+	// leftoversWithin is how long a healthy server may keep an unused temporary file. It must be shorter than the two
+	// minutes after which a purge would discard an unused snapshot anyway.
 	leftoversWithin = time.Minute
 	// removedWithin is longer than a shutdown, which leaves a partly received snapshot for the next start.
 	removedWithin = 10 * time.Second
@@ -32,11 +32,12 @@ const (
 	draftDir = attachmentsName + "/tmp"
 )
 
-// watchedDisk tracks a process's drafts and staged snapshots, and adds glitches to the snapshots.
+// watchedDisk tracks a process's temporary files and staged snapshots, and injects sporadic errors into writes of
+// snapshots.
 type watchedDisk struct {
 	disk.Disk
-	m    *machine
-	life *life
+	m       *machine
+	process *serverProcess
 }
 
 func (d watchedDisk) Open(path string, flag int) (disk.File, error) {
@@ -46,18 +47,18 @@ func (d watchedDisk) Open(path string, flag int) (disk.File, error) {
 	if err != nil || (!isSnapshot && !strings.HasSuffix(dir, draftDir)) {
 		return f, err
 	}
-	file := &temporaryFile{File: f, m: d.m, life: d.life, path: path, isSnapshot: isSnapshot}
-	d.life.openFiles.Store(path, true)
+	file := &temporaryFile{File: f, m: d.m, process: d.process, path: path, isSnapshot: isSnapshot}
+	d.process.openFiles.Store(path, true)
 	if isSnapshot {
-		d.life.unremoved.Store(path, file)
+		d.process.unremovedSnapshots.Store(path, file)
 	}
 	return file, nil
 }
 
-// Remove is how a snapshot's owner removes it. A purge removes files without an owner with RemoveAll, which doesn't
+// Remove records that a snapshot's owner has removed it. A purge removes ownerless files with RemoveAll, which doesn't
 // count.
 func (d watchedDisk) Remove(path string) error {
-	d.life.unremoved.Delete(path)
+	d.process.unremovedSnapshots.Delete(path)
 	return d.Disk.Remove(path)
 }
 
@@ -66,14 +67,14 @@ func (d watchedDisk) Remove(path string) error {
 type temporaryFile struct {
 	disk.File
 	m          *machine
-	life       *life
+	process    *serverProcess
 	path       string
 	isSnapshot bool
 	closed     atomic.Bool
 }
 
 func (f *temporaryFile) WriteAt(b []byte, offset int64) (int, error) {
-	if !f.isSnapshot || !f.m.glitches(sqlite.StageName) {
+	if !f.isSnapshot || !f.m.drawSporadicError(sqlite.StageName) {
 		return f.File.WriteAt(b, offset)
 	}
 	f.m.cluster.snapshotFailedAt.Store(new(time.Now()))
@@ -88,13 +89,13 @@ func (f *temporaryFile) WriteAt(b []byte, offset int64) (int, error) {
 func (f *temporaryFile) Close() error {
 	f.closed.Store(true)
 	err := f.File.Close()
-	f.life.openFiles.Delete(f.path)
+	f.process.openFiles.Delete(f.path)
 	if f.isSnapshot {
-		server := f.life.server.Load()
+		server := f.process.server.Load()
 		time.AfterFunc(removedWithin, func() {
 			// After a disk failure, a process closes its store and opens it again.
-			mayHaveReopened := f.life.server.Load() != server || f.m.diskWasBad.Load() || f.m.hasStalled.Load()
-			if f.life.unremoved.CompareAndDelete(f.path, f) && !mayHaveReopened {
+			mayHaveReopened := f.process.server.Load() != server || f.m.diskWasBad.Load() || f.m.hasStalled.Load()
+			if f.process.unremovedSnapshots.CompareAndDelete(f.path, f) && !mayHaveReopened {
 				f.reportLeak("closed the snapshot " + filepath.Base(f.path) + " without removing it")
 			}
 		})
@@ -103,47 +104,48 @@ func (f *temporaryFile) Close() error {
 }
 
 func (f *temporaryFile) reportLeak(what string) {
-	if f.life.dead.Err() == nil && !f.m.hasDiskTrouble() {
+	if f.process.dead.Err() == nil && !f.m.hasDiskFault() {
 		f.m.cluster.fail(checkError{nothingLeaks, fmt.Errorf("%v %s", f.m.server, what)})
 	}
 }
 
-// allowSnapshotRetry extends an overdue wait if a write of a snapshot has just failed. Each failure restarts the
-// transfer, so no deadline can be met while they continue. The round's glitches therefore end here.
-func (c *machines) allowSnapshotRetry() bool {
+// allowSnapshotRetry extends an overdue wait if a write of a snapshot has just failed. It also ends the round's
+// sporadic disk errors, because each one restarts the transfer, so no deadline could be met.
+func (c *virtualCluster) allowSnapshotRetry() bool {
 	failedAt := c.snapshotFailedAt.Load()
 	if failedAt == nil || time.Since(*failedAt) > snapshotRetryWithin {
 		return false
 	}
-	if c.hasGlitches.Swap(false) {
+	if c.hasSporadicDiskErrors.Swap(false) {
 		c.logStep("  the glitches end, so that a snapshot can be retried")
 	}
 	return true
 }
 
-// checkLeftovers requires that the leftovers of a round disappear before the next round can restart their server.
-func (c *machines) checkLeftovers() error {
+// checkNoTempFilesRemain requires that a round's temporary files disappear before the next round, in which a restart
+// could remove them.
+func (c *virtualCluster) checkNoTempFilesRemain() error {
 	deadline := time.Now().Add(leftoversWithin)
-	left := c.leftovers()
+	left := c.describeTempFiles()
 	for len(left) > 0 {
 		if time.Now().After(deadline) {
 			return checkError{nothingLeaks, fmt.Errorf("%v after the cluster has recovered,\n  %s",
 				leftoversWithin, strings.Join(left, "\n  "))}
 		}
-		if err := c.pause(c.poll); err != nil {
+		if err := c.pause(c.pollInterval); err != nil {
 			return err
 		}
-		current := c.leftovers()
+		current := c.describeTempFiles()
 		left = slices.DeleteFunc(left, func(name string) bool { return !slices.Contains(current, name) })
 	}
 	return nil
 }
 
-// leftovers describes the members' outgoing snapshots, closed drafts and orphaned previews.
-func (c *machines) leftovers() (list []string) {
+// describeTempFiles describes the members' outgoing snapshots, closed drafts and orphaned previews.
+func (c *virtualCluster) describeTempFiles() (list []string) {
 	for _, v := range c.members() {
 		add := func(what, path string) { list = append(list, fmt.Sprintf("%v has %s: %s", v, what, path)) }
-		open := &c.byServer[v].life.Load().openFiles
+		open := &c.machineByServer[v].currentProcess.Load().openFiles
 		for path := range open.Range {
 			if name := filepath.Base(path.(string)); strings.HasPrefix(name, "out-") {
 				add("an outgoing snapshot", name)

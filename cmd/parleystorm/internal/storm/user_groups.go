@@ -28,8 +28,8 @@ var mentionWorkload = []operation{
 // already in use are rejected.
 var groupAdminWorkload = []operation{
 	{"rename-group", 1, func(p *person) bool {
-		first := "g" + p.text()
-		second := "g" + p.text()
+		first := "g" + p.uniqueText()
+		second := "g" + p.uniqueText()
 		p.do(chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: first})
 		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: p.randomUser()})
 		p.do(chat.ChangeUserGroup{Op: chat.RenameUserGroup, Name: first, NewName: second})
@@ -44,19 +44,19 @@ type mentionChecker struct {
 	mu       sync.Mutex
 	changes  []memberChange
 	mentions map[string]mention // keyed by message text
-	copies   map[receivedMention]bool
+	received map[receivedMention]bool
 }
 
 type memberChange struct {
-	at     uint64
-	op     chat.UserGroupOp
-	people []string
+	position uint64
+	op       chat.UserGroupOp
+	people   []string
 }
 
 type mention struct {
-	at        uint64
-	writer    string
-	unreached []string
+	position         uint64
+	writer           string
+	unreachedMembers []string
 }
 
 // receivedMention is a message that mentions the group, as one user received it.
@@ -69,7 +69,7 @@ type receivedMention struct {
 // startGroupAdmin creates mentionedGroup, makes every user a manager of it, and starts groupAdminWorkload. p must be
 // the moderator.
 func (p *person) startGroupAdmin(seed, stream uint64) {
-	p.startTwin(seed, stream, func(twin *person) {
+	p.startConcurrentWorkload(seed, stream, func(twin *person) {
 		create := chat.ChangeUserGroup{Op: chat.CreateUserGroup, Name: mentionedGroup}
 		share := chat.ChangeUserGroup{Op: chat.SetUserGroupManagers, Name: mentionedGroup, People: strings.Join(names, ",")}
 		if !twin.do(create) || !twin.do(share) {
@@ -94,7 +94,7 @@ func (p *person) changeGroup() bool {
 }
 
 func (p *person) mentionGroup() bool {
-	text := "@" + mentionedGroup + " " + p.text()
+	text := "@" + mentionedGroup + " " + p.uniqueText()
 	r := p.request(client.Request{Command: chat.Send{To: p.randomConversation().Name, Body: text}})
 	p.groupMentions.mu.Lock()
 	defer p.groupMentions.mu.Unlock()
@@ -110,7 +110,7 @@ func (r *mentionChecker) observe(reader string, m *chat.Message, pushed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if strings.HasPrefix(m.Body, "@"+mentionedGroup) {
-		r.copies[receivedMention{m.Body, reader, m.Mention, pushed}] = true
+		r.received[receivedMention{m.Body, reader, m.Mention, pushed}] = true
 	}
 }
 
@@ -118,7 +118,7 @@ func (r *mentionChecker) observe(reader string, m *chat.Message, pushed bool) {
 func (r *mentionChecker) membersAt(at uint64) map[string]bool {
 	members := map[string]bool{}
 	for _, c := range r.changes {
-		if c.at > at {
+		if c.position > at {
 			break
 		}
 		if c.op == chat.SetUserGroupMembers {
@@ -137,25 +137,25 @@ func (r *mentionChecker) membersAt(at uint64) map[string]bool {
 func (r *mentionChecker) check() (reached int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	slices.SortFunc(r.changes, func(a, b memberChange) int { return cmp.Compare(a.at, b.at) })
+	slices.SortFunc(r.changes, func(a, b memberChange) int { return cmp.Compare(a.position, b.position) })
 	for text, m := range r.mentions {
-		members := r.membersAt(m.at)
-		if slices.ContainsFunc(m.unreached, func(name string) bool { return !members[name] || name == m.writer }) {
+		members := r.membersAt(m.position)
+		if slices.ContainsFunc(m.unreachedMembers, func(name string) bool { return !members[name] || name == m.writer }) {
 			return 0, fmt.Errorf("the writer of %q is told that it did not reach %v, and the members were %v",
-				text, m.unreached, members)
+				text, m.unreachedMembers, members)
 		}
 	}
-	for c := range r.copies {
+	for c := range r.received {
 		m := r.mentions[c.text]
-		isUnreached := slices.Contains(m.unreached, c.reader)
+		isUnreached := slices.Contains(m.unreachedMembers, c.reader)
 		want := chat.NotMentioned
-		if r.membersAt(m.at)[c.reader] && c.reader != m.writer && !isUnreached {
+		if r.membersAt(m.position)[c.reader] && c.reader != m.writer && !isUnreached {
 			want = chat.Mentioned
 			reached++
 		}
 		if c.mention != want || (c.pushed && isUnreached) {
 			const text = "the mention %q at position %d comes to %s as %+v, but the members were %v, and its writer was told of %v"
-			return 0, fmt.Errorf(text, c.text, m.at, c.reader, c, r.membersAt(m.at), m.unreached)
+			return 0, fmt.Errorf(text, c.text, m.position, c.reader, c, r.membersAt(m.position), m.unreachedMembers)
 		}
 	}
 	return reached, nil

@@ -18,7 +18,7 @@ import (
 	"parley/core/chat"
 )
 
-// The checks of the health verdict. They compare what parleyd status says during a lasting fault with what a user
+// This file checks the health verdict. It compares what parleyd status says during a lasting fault with what a user
 // experiences, and with the faults that were injected.
 
 const statusIsTrue = "status tells the truth"
@@ -63,7 +63,8 @@ const (
 	anyCause       = "*"
 )
 
-// causesByFault is empty for faults that the verdict must not notice. A fault that is not listed permits any cause.
+// causesByFault lists the causes that the verdict may name during each fault. An empty entry means that the fault must
+// not affect the verdict. A fault without an entry permits any cause.
 var causesByFault = map[string]string{
 	"kill": stoppedCauses, "kill-all": stoppedCauses, "stop": stoppedCauses, "power": stoppedCauses,
 	"crash": "crash-loop", "restart-all": "", "rollout": "", "chores": "", "damage": "", "wrong-clock": "",
@@ -94,20 +95,20 @@ var lingering = map[string]time.Duration{
 	"slow-link": time.Minute, anyCause: 5 * time.Minute,
 }
 
-// injected is what status may name as a cause.
-type injected struct {
-	current []string
-	until   map[string]time.Time // for the causes of faults that have ended
-	random  *rand.Rand           // nil outside a round
-	isCut   bool                 // the round's fault may separate its victim from the clients
+// permittedCauses tracks the causes that status may currently name, given the injected faults.
+type permittedCauses struct {
+	activeCauses    []string
+	permittedUntil  map[string]time.Time // for the causes of faults that have ended
+	random          *rand.Rand           // nil outside a round
+	mayCutOffVictim bool                 // the round's fault may separate its victim from the clients
 }
 
 // beginRound permits the causes of a round's faults, until end is called.
-func (in *injected) beginRound(p plannedRound) (end func()) {
+func (in *permittedCauses) beginRound(p plannedRound) (end func()) {
 	faults := []string{p.kind.name}
 	switch {
-	case p.overlap != nil:
-		faults = append(faults, p.overlap.name)
+	case p.overlappingFault != nil:
+		faults = append(faults, p.overlappingFault.name)
 	case p.secondFault:
 		faults = append(faults, "kill")
 	}
@@ -118,29 +119,31 @@ func (in *injected) beginRound(p plannedRound) (end func()) {
 		}
 		in.permit(causes)
 	}
-	in.isCut = p.kind.name == "isolate" || p.kind.name == "new-address" ||
-		(p.clientsToo && strings.HasPrefix(p.kind.name, "cut-"))
+	in.mayCutOffVictim = p.kind.name == "isolate" || p.kind.name == "new-address" ||
+		(p.affectsClients && strings.HasPrefix(p.kind.name, "cut-"))
 	in.random = rand.New(rand.NewPCG(p.pickSeed, 'v'))
 	return func() {
-		if p.aftershock != 0 {
+		if p.crashAfterEnd != 0 {
 			in.permit("crash-loop")
 		}
-		if in.until == nil {
-			in.until = map[string]time.Time{}
+		if in.permittedUntil == nil {
+			in.permittedUntil = map[string]time.Time{}
 		}
-		for _, cause := range in.current {
-			in.until[cause] = time.Now().Add(lingering[cause])
+		for _, cause := range in.activeCauses {
+			in.permittedUntil[cause] = time.Now().Add(lingering[cause])
 		}
-		in.current = nil
+		in.activeCauses = nil
 		in.random = nil
 	}
 }
 
-func (in *injected) permit(causes string) { in.current = append(in.current, strings.Fields(causes)...) }
+func (in *permittedCauses) permit(causes string) {
+	in.activeCauses = append(in.activeCauses, strings.Fields(causes)...)
+}
 
-func (in *injected) permits(cause string) bool {
+func (in *permittedCauses) permits(cause string) bool {
 	isPermitted := func(cause string) bool {
-		return slices.Contains(in.current, cause) || time.Now().Before(in.until[cause])
+		return slices.Contains(in.activeCauses, cause) || time.Now().Before(in.permittedUntil[cause])
 	}
 	// "other" repeats one of the problems that awaitCleanStatus checks.
 	return cause == "other" || isPermitted(cause) || isPermitted(anyCause)
@@ -148,16 +151,16 @@ func (in *injected) permits(cause string) bool {
 
 // verdictCheck checks the verdict once.
 type verdictCheck struct {
-	*machines
-	random   *rand.Rand
-	within   time.Duration // how long a message may take in an available cluster
-	required []string      // causes that status must name
-	kill     func(*server) (restart func() error, err error)
+	*virtualCluster
+	random         *rand.Rand
+	maxLatency     time.Duration // how long a message may take in an available cluster
+	requiredCauses []string      // causes that status must name
+	kill           func(*server) (restart func() error, err error)
 }
 
 // checkVerdictDuring runs during a round, and returns how much of the round's duration is left.
-func (c *machines) checkVerdictDuring(left time.Duration) (time.Duration, error) {
-	const untilCheck = verdictAfter - briskFor
+func (c *virtualCluster) checkVerdictDuring(left time.Duration) (time.Duration, error) {
+	const untilCheck = verdictAfter - activePaceFor
 	if left <= untilCheck || c.injected.random == nil {
 		return left, nil
 	}
@@ -165,13 +168,13 @@ func (c *machines) checkVerdictDuring(left time.Duration) (time.Duration, error)
 	if err := c.pause(untilCheck); err != nil {
 		return 0, err
 	}
-	check := verdictCheck{machines: c, random: c.injected.random, within: backWithin, kill: c.killDuringRound}
+	check := verdictCheck{virtualCluster: c, random: c.injected.random, maxLatency: recoverWithin, kill: c.killDuringRound}
 	err := check.run()
 	return time.Until(end), err
 }
 
 // killDuringRound suspends the bounds on latency, because the remaining majority may be slow.
-func (c *machines) killDuringRound(v *server) (restart func() error, err error) {
+func (c *virtualCluster) killDuringRound(v *server) (restart func() error, err error) {
 	p := &c.team.availability
 	p.mu.Lock()
 	within := p.maxLatency
@@ -189,7 +192,7 @@ func (c *machines) killDuringRound(v *server) (restart func() error, err error) 
 		defer p.setBound(within, away)
 		return c.await(fmt.Sprintf("%v to be ready", v), func() error {
 			// A server can't start on a disk that hangs, but it must say so.
-			if c.byServer[v].hasDiskTrouble() && bytes.Contains(v.unreadLog(), []byte("still opening its data")) {
+			if c.machineByServer[v].hasDiskFault() && bytes.Contains(v.unreadLog(), []byte("still opening its data")) {
 				return nil
 			}
 			return c.probe(v, "https", webPort+"/readyz")
@@ -225,9 +228,10 @@ func (k *verdictCheck) run() error {
 	return k.checkRedundancy(v)
 }
 
-// ask prefers a running server's machine, and moves on if that machine cannot tell.
+// ask returns the verdict of parleyd status. It prefers a running server's machine, and tries another if the verdict is
+// unknown.
 func (k *verdictCheck) ask() (v verdict, err error) {
-	observers := slices.DeleteFunc(k.members(), func(v *server) bool { return !k.runs(v) })
+	observers := slices.DeleteFunc(k.members(), func(v *server) bool { return !k.isRunning(v) })
 	if len(observers) == 0 {
 		observers = k.members()
 	}
@@ -242,7 +246,7 @@ func (k *verdictCheck) ask() (v verdict, err error) {
 	return v, err
 }
 
-func (c *machines) verdictOn(observer *server) (verdict, error) {
+func (c *virtualCluster) verdictOn(observer *server) (verdict, error) {
 	var stdout, stderr strings.Builder
 	args := []string{"status", "--json", "--data", observer.dir}
 	parleydtest.Run(c.machineContext(observer), args, strings.NewReader(""), &stdout, &stderr)
@@ -263,7 +267,7 @@ func (k *verdictCheck) checkCauses(v verdict) error {
 		}
 		named = append(named, f.Cause)
 	}
-	for _, cause := range k.required {
+	for _, cause := range k.requiredCauses {
 		if !slices.Contains(named, cause) {
 			return verdictError("the cause %s is not named: %v", cause, v)
 		}
@@ -274,7 +278,7 @@ func (k *verdictCheck) checkCauses(v verdict) error {
 // commitsWithin sends a message. A single server has no peer that could notice a break between it and its clients, so
 // its verdict is then compared with a write from its own machine.
 func (k *verdictCheck) commitsWithin(within time.Duration) bool {
-	if members := k.members(); len(members) == 1 && k.injected.isCut {
+	if members := k.members(); len(members) == 1 && k.injected.mayCutOffVictim {
 		began := time.Now()
 		_, err := k.parleydAt(members[0], "", "invite", "--data", members[0].dir)
 		return err == nil && time.Since(began) <= within
@@ -282,11 +286,12 @@ func (k *verdictCheck) commitsWithin(within time.Duration) bool {
 	return k.sendWithin(within)
 }
 
-// checkAvailability counts "unknown" as unavailable, because ask has then tried every running server.
+// checkAvailability compares the verdict with whether a message can be sent. It counts "unknown" as unavailable,
+// because ask has then tried every running server.
 func (k *verdictCheck) checkAvailability(v verdict) error {
 	within := answerWithin
 	if v.isAvailable() {
-		within = k.within
+		within = k.maxLatency
 	}
 	switch isSent := k.commitsWithin(within); {
 	case isSent && (!v.isAvailable() || v.suggestsRecovery):
@@ -297,9 +302,10 @@ func (k *verdictCheck) checkAvailability(v verdict) error {
 	return nil
 }
 
-// checkRedundancy prefers to kill a server that status has no complaint about, because the cluster depends on those.
+// checkRedundancy tests the verdict's claim about spare servers by killing one. It prefers a server that status reports
+// as healthy, because the cluster depends on those.
 func (k *verdictCheck) checkRedundancy(v verdict) error {
-	running := slices.DeleteFunc(k.members(), func(s *server) bool { return !k.runs(s) })
+	running := slices.DeleteFunc(k.members(), func(s *server) bool { return !k.isRunning(s) })
 	victims := slices.Clone(running)
 	for _, f := range v.Findings {
 		victims = slices.DeleteFunc(victims, func(s *server) bool { return slices.Contains(f.Servers, s.String()) })
@@ -314,9 +320,9 @@ func (k *verdictCheck) checkRedundancy(v verdict) error {
 	if err != nil {
 		return err
 	}
-	if !k.sendWithin(k.within) {
+	if !k.sendWithin(k.maxLatency) {
 		return errors.Join(k.check(),
-			verdictError("no message was acknowledged in %v after %v was killed, but %v", k.within, victim, v))
+			verdictError("no message was acknowledged in %v after %v was killed, but %v", k.maxLatency, victim, v))
 	}
 	k.effectiveFaults["verdict-kill"]++
 	return restart()
@@ -332,7 +338,7 @@ func (k *verdictCheck) sendWithin(limit time.Duration) bool {
 	k.team.writers.Add(1)
 	k.team.done.Go(func() {
 		defer k.team.writers.Add(-1)
-		sent <- twin.do(chat.Send{To: twin.name, Body: twin.text()})
+		sent <- twin.do(chat.Send{To: twin.name, Body: twin.uniqueText()})
 	})
 	select {
 	case isSent := <-sent:
@@ -342,20 +348,20 @@ func (k *verdictCheck) sendWithin(limit time.Duration) bool {
 	}
 }
 
-// checkVerdict runs when a degraded run is steady for the last time. heal restarts a server that it has killed.
+// checkVerdict checks the health verdict at the end of a degraded run. If that kills a server, heal restarts it.
 func (d *degradedRun) checkVerdict() error {
-	check := verdictCheck{machines: d.machines, random: rand.New(rand.NewPCG(d.pick, 'v')),
-		within: d.timeToAdapt() + d.timeToReroute() + d.timeToRespond(),
-		kill:   func(v *server) (func() error, error) { return nothingToEnd, d.takeDown(v, false) }}
+	check := verdictCheck{virtualCluster: d.virtualCluster, random: rand.New(rand.NewPCG(d.choiceSeed, 'v')),
+		maxLatency: d.timeToAdapt() + d.timeToReroute() + d.timeToRespond(),
+		kill:       func(v *server) (func() error, error) { return noCleanup, d.takeDown(v, false) }}
 	note := func(isInjected, isObvious bool, causes string) {
 		if isInjected {
 			d.injected.permit(causes)
 		}
-		if isObvious && time.Since(d.slowSince) > verdictAfter && !d.isFull.Load() {
-			check.required = append(check.required, strings.Fields(causes)[0])
+		if isObvious && time.Since(d.slowSince) > verdictAfter && !d.areDisksFull.Load() {
+			check.requiredCauses = append(check.requiredCauses, strings.Fields(causes)[0])
 		}
 	}
-	note(slices.Max(d.syncs) > 0, slices.Min(d.syncs) >= time.Second/2, slowDiskCauses)
+	note(slices.Max(d.syncTimes) > 0, slices.Min(d.syncTimes) >= time.Second/2, slowDiskCauses)
 	note(d.link != (virtual.Link{}), d.link.Delay >= time.Second/4 && d.incident != linkBreaks, slowLinkCauses)
 	note(d.dnsDown, d.dnsDown, "dns")
 	switch d.incident {

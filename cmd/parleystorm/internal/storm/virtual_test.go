@@ -23,7 +23,7 @@ func TestPlan(t *testing.T) {
 	kinds, _ := ChooseKinds("")
 	describe := func(p Plan) (text string) {
 		for _, r := range p.rounds {
-			text += fmt.Sprintln(r.kind.name, r.round, r.aftershock)
+			text += fmt.Sprintln(r.kind.name, r.round, r.crashAfterEnd)
 		}
 		return text
 	}
@@ -37,7 +37,7 @@ func TestPlan(t *testing.T) {
 			t.Fatalf("seed %d does not choose the plan", seed)
 		}
 		founders := 3
-		if p.single {
+		if p.isSingleServer {
 			founders = 1
 			drawn[singleServer] = true
 		}
@@ -47,28 +47,28 @@ func TestPlan(t *testing.T) {
 		servers := founders
 		for _, r := range p.rounds {
 			servers += map[string]int{addFault: 2, removeFault: -2}[r.kind.name]
-			tooLong := r.kind.longest != 0 && r.minDuration > r.kind.longest
-			lacksPeer := p.single && (r.secondFault || slices.Contains(needsPeers, r.kind.name))
+			tooLong := r.kind.maxDuration != 0 && r.minDuration > r.kind.maxDuration
+			lacksPeer := p.isSingleServer && (r.secondFault || slices.Contains(needsPeers, r.kind.name))
 			if tooLong || lacksPeer || servers < founders || servers > founders+2 {
 				t.Errorf("seed %d has the plan\n%s", seed, describe(p))
 			}
 			drawn[r.kind.name] = true
-			if r.overlap != nil {
-				overlaps[r.overlap.name] = true
+			if r.overlappingFault != nil {
+				overlaps[r.overlappingFault.name] = true
 			}
 			lengths = append(lengths, r.minDuration)
 		}
 	}
 	for _, k := range allKinds() {
-		if drawn[k.name] != (k.off == "") {
-			t.Errorf("%s is drawn: %t; it is off because of %q", k.name, drawn[k.name], k.off)
+		if drawn[k.name] != (k.disabledForBug == "") {
+			t.Errorf("%s is drawn: %t; it is off because of %q", k.name, drawn[k.name], k.disabledForBug)
 		}
 	}
 	if len(overlaps) != len(overlapping) {
 		t.Errorf("second faults are %v, want %v", overlaps, overlapping)
 	}
 	for _, seed := range FixedSeeds {
-		if length := drawPlan(seed, kinds).length(); length > 5*time.Minute {
+		if length := drawPlan(seed, kinds).totalDuration(); length > 5*time.Minute {
 			t.Errorf("the faults of seed %d last %v, which is too long for each run of CI: choose another in FixedSeeds",
 				seed, length)
 		}
@@ -87,7 +87,7 @@ func TestConditionsCoverTheEnvelope(t *testing.T) {
 	pairs := map[string]bool{}
 	for seed := range uint64(300) {
 		k := drawConditions(seed)
-		sync = max(sync, slices.Min(k.syncs))
+		sync = max(sync, slices.Min(k.syncTimes))
 		trip = max(trip, 2*(k.link.Delay+k.link.Jitter))
 		loss = max(loss, k.link.Loss)
 		bandwidth = min(bandwidth, cmp.Or(k.link.Bottleneck, bandwidth))
@@ -152,14 +152,14 @@ func TestPromise(t *testing.T) {
 func TestHoldingsBeyond(t *testing.T) {
 	tier.Slow(t)
 	const grpc = "goroutines in google.golang.org/grpc.read"
-	before := holdings{"sessions": 1, grpc: 4}
-	for want, now := range map[string]holdings{
+	before := resourceCounts{"sessions": 1, grpc: 4}
+	for want, now := range map[string]resourceCounts{
 		"[]":                                    {"sessions": 0, grpc: 8},
 		"[n1 has 2 sessions, and had 1]":        {"sessions": 2},
 		"[n1 has 1 goroutines in f, and had 0]": {"goroutines in f": 1},
 		"[n1 has 9 " + grpc + ", and had 4]":    {grpc: 9},
 	} {
-		if got := fmt.Sprint(now.beyond(before, "n1")); got != want {
+		if got := fmt.Sprint(now.describeExcess(before, "n1")); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
@@ -170,7 +170,7 @@ func TestTallyLacksAFault(t *testing.T) {
 	tier.Slow(t)
 	kinds, _ := ChooseKinds("kill,power")
 	all := NewTally()
-	all.happened["kill"] = 1
+	all.effectiveFaults["kill"] = 1
 	if err := all.Lacks(kinds); err == nil || !strings.Contains(err.Error(), "the fault power had no effect") {
 		t.Errorf("lacks %v", err)
 	}
@@ -186,7 +186,7 @@ func TestProceduresTakeTurns(t *testing.T) {
 			for _, k := range chooseProcedures(seed, kinds) {
 				seen[k.name] = true
 			}
-			seen[singleServer] = seen[singleServer] || isSingle(seed, kinds)
+			seen[singleServer] = seen[singleServer] || isSingleServerSeed(seed, kinds)
 			seen[continuousBackup] = seen[continuousBackup] || isContinuous(seed, kinds)
 		}
 		if len(seen) != len(allProcedures())+2 || !seen[singleServer] || !seen[continuousBackup] {

@@ -59,7 +59,7 @@ var senderWorkload = []operation{
 		if !p.do(chat.TakeHook{ID: p.hook.id, Hash: hash}) {
 			p.failf("webhook %d cannot be taken over", p.hook.id)
 		}
-		p.deliver("replaced"+p.text(), http.StatusNotFound)
+		p.deliver("replaced"+p.uniqueText(), http.StatusNotFound)
 		p.hook.token = token
 		p.hook.hash = hash
 		return true
@@ -68,13 +68,13 @@ var senderWorkload = []operation{
 		if !p.do(chat.RevokeHook{ID: p.hook.id}) {
 			p.failf("webhook %d cannot be revoked", p.hook.id)
 		}
-		p.deliver("revoked"+p.text(), http.StatusNotFound)
+		p.deliver("revoked"+p.uniqueText(), http.StatusNotFound)
 		return p.createHook()
 	}},
 }
 
-// hook is a sender's webhook.
-type hook struct {
+// webhook is a sender's webhook.
+type webhook struct {
 	id          chat.UID
 	token       string
 	hash        chat.InviteHash
@@ -89,7 +89,7 @@ func hookTransport() *http.Transport { return &http.Transport{DisableKeepAlives:
 func (s *storm) updateWebhookURLs() {
 	var list []string
 	for _, v := range s.members() {
-		list = append(list, v.web)
+		list = append(list, v.webURL)
 	}
 	s.team.webhookURLs.Store(&list)
 }
@@ -117,13 +117,13 @@ func (p *person) createHook() bool {
 	if r.Code != "" {
 		p.failf("a webhook is refused with %s", r.Code)
 	}
-	p.hook = hook{r.Result.UID, token, hash, r.Result.Seq}
+	p.hook = webhook{r.Result.UID, token, hash, r.Result.Seq}
 	return r.Code == ""
 }
 
 // post calls send with a new text, which is also the idempotency key, and then verifies that the message exists.
 func (p *person) post(send func(text string)) bool {
-	text := "post" + p.text()
+	text := "post" + p.uniqueText()
 	key := sha256.Sum256([]byte(text))
 	answered := p.recorder.Post(p.hook.hash, chat.PostKey(key[:]), text)
 	send(text)
@@ -135,12 +135,12 @@ func (p *person) post(send func(text string)) bool {
 	answered(m)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.posts[text] = m.Seq
+	p.postSeqByText[text] = m.Seq
 	return true
 }
 
 func (p *person) findPost(text string) (chat.Message, bool) {
-	for m := range p.generalAfter(p.hook.lastSeenSeq) {
+	for m := range p.generalMessagesAfter(p.hook.lastSeenSeq) {
 		p.hook.lastSeenSeq = m.Seq
 		if m.Body == text {
 			return m, true
@@ -149,8 +149,8 @@ func (p *person) findPost(text string) (chat.Message, bool) {
 	return chat.Message{}, false
 }
 
-// generalAfter iterates over the messages in #general after seq.
-func (p *person) generalAfter(seq uint64) iter.Seq[chat.Message] {
+// generalMessagesAfter iterates over the messages in #general after seq.
+func (p *person) generalMessagesAfter(seq uint64) iter.Seq[chat.Message] {
 	return func(yield func(chat.Message) bool) {
 		for ; ; p.finalReadProgress.Add(1) {
 			t := p.request(client.Request{Query: replica.History{With: chat.General, After: seq, Limit: 100}}).Thread
@@ -199,7 +199,7 @@ func (t *team) postToHook(ctx context.Context, url, text string) (status int, bo
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Idempotency-Key", text)
-	resp, err := t.hooks.RoundTrip(req)
+	resp, err := t.webhookTransport.RoundTrip(req)
 	if err != nil {
 		return 0, "", err
 	}
@@ -222,14 +222,14 @@ func (t *team) postProgress() func() error {
 func (t *team) countPosts() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.posts)
+	return len(t.postSeqByText)
 }
 
 // checkPosts verifies that #general contains each acknowledged post exactly once, and no other messages from bots or
 // webhooks. All posting must have finished.
 func (p *person) checkPosts(messages iter.Seq[chat.Message]) {
 	p.mu.Lock()
-	posts := maps.Clone(p.posts)
+	posts := maps.Clone(p.postSeqByText)
 	p.mu.Unlock()
 	found := 0
 	for m := range messages {

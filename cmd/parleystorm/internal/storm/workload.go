@@ -28,21 +28,21 @@ type operation struct {
 }
 
 var workload = []operation{
-	{"direct", 40, func(p *person) bool { return p.send(p.randomUser(), p.text()) }},
-	{"room", 50, func(p *person) bool { return p.send(p.room().Name, p.text()) }},
+	{"direct", 40, func(p *person) bool { return p.send(p.randomUser(), p.uniqueText()) }},
+	{"room", 50, func(p *person) bool { return p.send(p.room().Name, p.uniqueText()) }},
 	{"long", 6, func(p *person) bool {
-		return p.send(p.randomConversation().Name, p.text()+strings.Repeat(" löng", p.random.IntN(2500)))
+		return p.send(p.randomConversation().Name, p.uniqueText()+strings.Repeat(" löng", p.random.IntN(2500)))
 	}},
-	{"burst", 4, (*person).burst},
+	{"burst", 4, (*person).sendBurst},
 	{"impatient", 6, (*person).abandonSend},
 	{"edit", 16, func(p *person) bool {
 		m := p.message()
-		return p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.text()})
+		return p.do(chat.Edit{In: m.in, Seq: m.seq, Body: p.uniqueText()})
 	}},
 	{"unsend", 6, func(p *person) bool {
 		m := p.message()
 		// Don't delete firstOfGeneral, which may have this user's attachments (see deleteSharedMessage).
-		return len(p.sent) > 0 && p.do(chat.Unsend{In: m.in, Seq: m.seq})
+		return len(p.sentMessages) > 0 && p.do(chat.Unsend{In: m.in, Seq: m.seq})
 	}},
 	{"mark-read", 10, func(p *person) bool { m := p.message(); return p.do(chat.MarkRead{In: m.in, Seq: m.seq}) }},
 	{"mark-unread", 3, func(p *person) bool {
@@ -56,8 +56,8 @@ var workload = []operation{
 	{"unread", 10, func(p *person) bool { return p.ask(replica.ListConversations{Only: p.randomConversation()}) }},
 	{"members", 4, func(p *person) bool { return p.ask(replica.ListMembers{Room: p.room()}) }},
 	{"search", 2, (*person).search},
-	{"create", 1, func(p *person) bool { return p.create(false) }},
-	{"create-private", 1, func(p *person) bool { return p.create(true) }},
+	{"create", 1, func(p *person) bool { return p.replaceOwnRoom(false) }},
+	{"create-private", 1, func(p *person) bool { return p.replaceOwnRoom(true) }},
 	{"join", 8, func(p *person) bool { return p.do(chat.ChangeRoom{Op: chat.JoinRoom, Room: p.room()}) }},
 	{"invite", 8, func(p *person) bool {
 		return p.do(chat.ChangeRoom{Op: chat.InviteMember, Room: p.room(), User: p.randomUser()})
@@ -68,9 +68,11 @@ var workload = []operation{
 	}},
 	{"remove", 4, func(p *person) bool {
 		who := p.randomUser()
-		return who != p.name && p.manage(chat.ChangeRoom{Op: chat.RemoveMember, User: who})
+		return who != p.name && p.changeOwnRoom(chat.ChangeRoom{Op: chat.RemoveMember, User: who})
 	}},
-	{"topic", 2, func(p *person) bool { return p.manage(chat.ChangeRoom{Op: chat.SetTopic, Topic: p.text()}) }},
+	{"topic", 2, func(p *person) bool {
+		return p.changeOwnRoom(chat.ChangeRoom{Op: chat.SetTopic, Topic: p.uniqueText()})
+	}},
 }
 
 // chatWorkload returns the operations of every user.
@@ -80,33 +82,33 @@ func chatWorkload() []operation {
 
 // teamsWorkload has the operations for threads, reactions and other team features.
 var teamsWorkload = []operation{
-	{"reply", 20, func(p *person) bool { return p.changeActivity(p.reply(p.pickTarget())) }},
-	{"react", 20, func(p *person) bool { return p.changeActivity(p.reaction(p.pickTarget())) }},
+	{"reply", 20, func(p *person) bool { return p.changeActivity(p.reply(p.pickTargetMessage())) }},
+	{"react", 20, func(p *person) bool { return p.changeActivity(p.reaction(p.pickTargetMessage())) }},
 	{"pin", 4, func(p *person) bool {
-		m := p.pickTarget()
+		m := p.pickTargetMessage()
 		return p.changeActivity(chat.Pin{In: m.in, Seq: m.seq, Remove: p.random.IntN(3) == 0})
 	}},
 	{"attach-burst", 4, (*person).changeActivityBurst},
 	{"follow", 3, func(p *person) bool {
-		m := p.pickTarget()
+		m := p.pickTargetMessage()
 		return p.do(chat.Follow{In: m.in, Seq: m.seq, Stop: p.random.IntN(3) == 0})
 	}},
 	{"mark-thread", 3, func(p *person) bool {
-		m := p.pickTarget()
+		m := p.pickTargetMessage()
 		return p.do(chat.MarkThread{In: m.in, Root: m.seq, Seq: m.seq + p.random.Uint64N(50)})
 	}},
 	{"thread", 8, func(p *person) bool {
-		m := p.pickTarget()
+		m := p.pickTargetMessage()
 		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, Root: m.seq,
 			Latest: p.random.IntN(2) == 0, Limit: 5})
 	}},
 	{"without-replies", 8, func(p *person) bool {
-		m := p.pickTarget()
+		m := p.pickTargetMessage()
 		return p.ask(replica.History{Conversation: m.in.ID, With: m.in.Name, WithoutReplies: true, After: m.seq - 1,
 			Latest: p.random.IntN(2) == 0, Limit: 10})
 	}},
 	{"group", 10, func(p *person) bool {
-		return p.send(p.randomUser()+","+p.randomUser()+","+p.name+","+p.randomUser(), p.text())
+		return p.send(p.randomUser()+","+p.randomUser()+","+p.name+","+p.randomUser(), p.uniqueText())
 	}},
 	{"notify-level", 3, func(p *person) bool {
 		return p.do(chat.SetNotifyLevel{In: p.randomConversation(), Level: chat.NotifyLevel(p.random.IntN(4))})
@@ -115,7 +117,7 @@ var teamsWorkload = []operation{
 		return p.do(chat.SetNotify{Parts: chat.NotifyText,
 			Settings: chat.NotifySettings{HideText: p.random.IntN(2) == 0}})
 	}},
-	{"rename", 2, (*person).rename},
+	{"rename", 2, (*person).renameOwnRoom},
 	{"unarchive", 1, func(p *person) bool {
 		r := p.request(client.Request{
 			Command: chat.ChangeRoom{Op: chat.ArchiveRoom, Room: chat.Where{Name: cmp.Or(p.ownRoom, "#none")}},
@@ -123,8 +125,8 @@ var teamsWorkload = []operation{
 		return r.Code == "" &&
 			p.do(chat.ConfigureRoom{Op: chat.UnarchiveRoom, Room: chat.Where{ID: r.Result.Conversation}})
 	}},
-	{"share-history", 3, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.ShareHistory}) }},
-	{"hide-history", 2, func(p *person) bool { return p.configure(chat.ConfigureRoom{Op: chat.HideHistory}) }},
+	{"share-history", 3, func(p *person) bool { return p.configureOwnRoom(chat.ConfigureRoom{Op: chat.ShareHistory}) }},
+	{"hide-history", 2, func(p *person) bool { return p.configureOwnRoom(chat.ConfigureRoom{Op: chat.HideHistory}) }},
 }
 
 // upkeepWorkload has the operations for room options and preferences.
@@ -157,8 +159,8 @@ func chooseOperation(workload []operation, random *rand.Rand) operation {
 func (p *person) do(c chat.Command) bool   { return p.request(client.Request{Command: c}).Code == "" }
 func (p *person) ask(q replica.Query) bool { return p.request(client.Request{Query: q}).Code == "" }
 
-// text returns a word that is unique in this run.
-func (p *person) text() string {
+// uniqueText returns a word that is unique in this run.
+func (p *person) uniqueText() string {
 	p.textCount++
 	return fmt.Sprintf("%s%dx", p.name, p.textCount)
 }
@@ -181,10 +183,10 @@ func (p *person) randomConversation() chat.Where {
 
 // message returns one of the user's recent messages.
 func (p *person) message() message {
-	if len(p.sent) == 0 {
+	if len(p.sentMessages) == 0 {
 		return firstOfGeneral
 	}
-	return p.sent[p.random.IntN(len(p.sent))]
+	return p.sentMessages[p.random.IntN(len(p.sentMessages))]
 }
 
 func (p *person) send(to, text string) bool {
@@ -193,20 +195,21 @@ func (p *person) send(to, text string) bool {
 		return false
 	}
 	m := message{chat.Where{ID: r.Result.Conversation}, r.Result.Seq, to}
-	p.sent = append(p.sent[max(0, len(p.sent)-10):], m)
+	p.sentMessages = append(p.sentMessages[max(0, len(p.sentMessages)-10):], m)
 	if (chat.IsRoom(to) || chat.IsGroup(to)) && p.random.IntN(8) == 0 {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.popular = append(p.popular[max(0, len(p.popular)-3):], m)
+		p.popularMessages = append(p.popularMessages[max(0, len(p.popularMessages)-3):], m)
 	}
 	return true
 }
 
-// burst sends several messages concurrently.
-func (p *person) burst() (succeeded bool) {
+// sendBurst sends several messages concurrently.
+func (p *person) sendBurst() (succeeded bool) {
 	var waits []func() replica.Reply
 	for range 2 + p.random.IntN(20) {
-		waits = append(waits, p.start(client.Request{Command: chat.Send{To: p.randomConversation().Name, Body: p.text()}}))
+		waits = append(waits, p.start(client.Request{Command: chat.Send{To: p.randomConversation().Name,
+			Body: p.uniqueText()}}))
 	}
 	for _, wait := range waits {
 		succeeded = wait().Code == "" || succeeded
@@ -219,7 +222,7 @@ func (p *person) burst() (succeeded bool) {
 func (p *person) abandonSend() bool {
 	ctx, cancel := context.WithTimeout(p.ctx, 100*time.Microsecond<<p.random.IntN(12))
 	defer cancel()
-	_, err := p.client.Do(ctx, chat.Send{To: p.randomUser(), Body: p.text()})
+	_, err := p.client.Do(ctx, chat.Send{To: p.randomUser(), Body: p.uniqueText()})
 	unknown, ok := errors.AsType[*client.UnknownError](err)
 	if ok && p.random.IntN(2) == 0 {
 		_, _ = p.client.Void(p.ctx, unknown.DSeq) // the outcome is checked from the history
@@ -229,7 +232,7 @@ func (p *person) abandonSend() bool {
 
 // search sends a message and searches for it. The index may lag, but the response must then say so.
 func (p *person) search() bool {
-	word := p.text()
+	word := p.uniqueText()
 	sent := p.request(client.Request{Command: chat.Send{To: p.name, Body: word}})
 	if sent.Code != "" {
 		return false
@@ -248,15 +251,15 @@ func (p *person) search() bool {
 	return false
 }
 
-// create archives the user's room, and creates a new one with a few members.
-func (p *person) create(private bool) bool {
-	p.manage(chat.ChangeRoom{Op: chat.ArchiveRoom})
-	p.ownRoom = "#" + p.text()
-	if !p.manage(chat.ChangeRoom{Op: chat.CreateRoom, Private: private}) {
+// replaceOwnRoom archives the user's room, and creates a new one with a few members.
+func (p *person) replaceOwnRoom(private bool) bool {
+	p.changeOwnRoom(chat.ChangeRoom{Op: chat.ArchiveRoom})
+	p.ownRoom = "#" + p.uniqueText()
+	if !p.changeOwnRoom(chat.ChangeRoom{Op: chat.CreateRoom, Private: private}) {
 		return false
 	}
 	for range 3 {
-		p.manage(chat.ChangeRoom{Op: chat.InviteMember, User: p.randomUser()})
+		p.changeOwnRoom(chat.ChangeRoom{Op: chat.InviteMember, User: p.randomUser()})
 	}
 	p.publishRoom()
 	return true
@@ -271,10 +274,11 @@ func (p *person) publishRoom() {
 	}
 }
 
-// rename gives the user's room a name that the server must normalise. Other users keep using the old name for a while.
-func (p *person) rename() bool {
-	name := "#A\u0308" + p.text()
-	if !p.configure(chat.ConfigureRoom{Op: chat.RenameRoom, Name: name}) {
+// renameOwnRoom gives the user's room a name that the server must normalise. Other users keep using the old name for a
+// while.
+func (p *person) renameOwnRoom() bool {
+	name := "#A\u0308" + p.uniqueText()
+	if !p.configureOwnRoom(chat.ConfigureRoom{Op: chat.RenameRoom, Name: name}) {
 		return false
 	}
 	p.ownRoom = name
@@ -282,13 +286,13 @@ func (p *person) rename() bool {
 	return true
 }
 
-// manage and configure apply a command to the user's own room.
-func (p *person) manage(c chat.ChangeRoom) bool {
+// changeOwnRoom and configureOwnRoom apply a command to the user's own room.
+func (p *person) changeOwnRoom(c chat.ChangeRoom) bool {
 	c.Room = chat.Where{Name: p.ownRoom}
 	return p.ownRoom != "" && p.do(c)
 }
 
-func (p *person) configure(c chat.ConfigureRoom) bool {
+func (p *person) configureOwnRoom(c chat.ConfigureRoom) bool {
 	c.Room = chat.Where{Name: p.ownRoom}
 	return p.ownRoom != "" && p.do(c)
 }

@@ -14,15 +14,15 @@ import (
 // conn is one end of a connection, as its process sees it. tcp.go models the kernel's side. The network's mutex guards
 // all fields.
 type conn struct {
-	process     *Process
-	ip          netip.Addr // the machine's address when the connection was opened
-	local       net.Addr
-	peer        *conn
-	ackTimeout  time.Duration // TCP_USER_TIMEOUT; see host.Network
-	uninspected bool          // Network.Inspect has not seen its first write yet
-	unaccepted  bool          // waiting in a listener's accept queue
-	number      int           // numbers the dialing ends of TCP connections from 1; 0 for other ends
-	silenced    LinkState     // see Connection.Silence
+	process          *Process
+	ip               netip.Addr // the machine's address when the connection was opened
+	local            net.Addr
+	peer             *conn
+	ackTimeout       time.Duration // TCP_USER_TIMEOUT; see host.Network
+	awaitsInspection bool          // Network.Inspect has not seen its first write yet
+	isInAcceptQueue  bool          // waiting in a listener's accept queue
+	number           int           // numbers the dialing ends of TCP connections from 1; 0 for other ends
+	silenceMode      LinkState     // see Connection.Silence
 
 	changed         sync.Cond // signalled on any change that Read or Write waits for
 	writeEnded      sync.Cond
@@ -50,7 +50,7 @@ func newConn(p *Process, local net.Addr) *conn {
 	})
 	c.readDeadline.timer = c.stoppedTimer(c.changed.Broadcast)
 	c.writeDeadline.timer = c.stoppedTimer(c.changed.Broadcast)
-	n.ends[c] = struct{}{}
+	n.conns[c] = struct{}{}
 	return c
 }
 
@@ -108,8 +108,8 @@ func (c *conn) Write(b []byte) (int, error) {
 }
 
 func (c *conn) write(b []byte) (written int, err error) {
-	if inspect := c.process.machine.network.Inspect; inspect != nil && c.uninspected && len(b) > 0 {
-		c.uninspected = false
+	if inspect := c.process.machine.network.Inspect; inspect != nil && c.awaitsInspection && len(b) > 0 {
+		c.awaitsInspection = false
 		inspect(c.peer.process.machine, b)
 	}
 	for {
@@ -165,7 +165,7 @@ func (c *conn) closeLocked() {
 	}
 	c.closed = true
 	last := fin
-	if c.received.Len() > 0 || c.unaccepted {
+	if c.received.Len() > 0 || c.isInAcceptQueue {
 		last = reset
 	}
 	c.received = bytes.Buffer{}

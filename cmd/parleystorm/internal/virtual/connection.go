@@ -14,7 +14,7 @@ type Connection struct{ dialer *conn }
 func (n *Network) Established() (list []Connection) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for c := range n.ends {
+	for c := range n.conns {
 		if c.number != 0 && c.isUsable() && c.peer.isUsable() {
 			list = append(list, Connection{c})
 		}
@@ -23,7 +23,7 @@ func (n *Network) Established() (list []Connection) {
 	return list
 }
 
-func (c *conn) isUsable() bool { return !c.closed && c.failure == 0 && c.silenced == Open }
+func (c *conn) isUsable() bool { return !c.closed && c.failure == 0 && c.silenceMode == Open }
 
 // Dialer returns the process that opened the connection.
 func (c Connection) Dialer() *Process { return c.dialer.process }
@@ -64,7 +64,7 @@ func (c Connection) Reset(ends Ends) { c.each(ends, func(end *conn) { end.abort(
 // Silence permanently stops the connection in both directions. If state is Dropping, TCP eventually gives up. If it is
 // Holding, only the applications' own timeouts can end the connection.
 func (c Connection) Silence(state LinkState) {
-	c.each(BothEnds, func(end *conn) { end.silenced = state })
+	c.each(BothEnds, func(end *conn) { end.silenceMode = state })
 	c.each(BothEnds, (*conn).advance)
 }
 

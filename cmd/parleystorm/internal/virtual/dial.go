@@ -106,8 +106,8 @@ func (p *Process) roundTrip(to net.Addr) (trip time.Duration, answers bool) {
 	case m == nil:
 		return 0, false
 	}
-	n.noteUse(p.machine, m)
-	n.noteUse(m, p.machine)
+	n.markLinkUsed(p.machine, m)
+	n.markLinkUsed(m, p.machine)
 	there := n.effectiveLink(p.machine, m)
 	return there.Delay + n.effectiveLink(m, p.machine).Delay, there.State != Dropping && !there.losesPacket()
 }
@@ -131,9 +131,9 @@ func (p *Process) establish(to net.Addr, ackWithin time.Duration) (*conn, error)
 	if tcp, is := to.(*net.TCPAddr); is {
 		dialer.local = net.TCPAddrFromAddrPort(netip.AddrPortFrom(p.machine.sourceFor(ipOf(tcp)), p.machine.nextPort()))
 		dialer.ackTimeout = ackWithin
-		dialer.uninspected = true
-		n.dialed++
-		dialer.number = n.dialed
+		dialer.awaitsInspection = true
+		n.dialCount++
+		dialer.number = n.dialCount
 	}
 	dialer.peer = newConn(l.process, to)
 	dialer.peer.peer = dialer

@@ -51,16 +51,16 @@ func (p *Process) bind(at net.Addr) (*listener, error) {
 // listenerAt returns the listener bound to an address, or nil. The caller holds the lock.
 func (m *Machine) listenerAt(address net.Addr) *listener {
 	for _, l := range m.listeners {
-		if overlap(l.address, address) {
+		if addressesConflict(l.address, address) {
 			return l
 		}
 	}
 	return nil
 }
 
-// overlap reports whether two addresses on one machine conflict: they are equal, or have the same port and one is
-// 0.0.0.0.
-func overlap(a, b net.Addr) bool {
+// addressesConflict reports whether two addresses on one machine conflict: they are equal, or have the same port and
+// one is 0.0.0.0.
+func addressesConflict(a, b net.Addr) bool {
 	x, isTCP := a.(*net.TCPAddr)
 	y, alsoTCP := b.(*net.TCPAddr)
 	if !isTCP || !alsoTCP {
@@ -82,7 +82,7 @@ func (l *listener) Addr() net.Addr { return l.address }
 
 // enqueue adds a connection to the accept queue. The caller holds the lock.
 func (l *listener) enqueue(c *conn) {
-	c.unaccepted = true
+	c.isInAcceptQueue = true
 	l.waiting = append(l.waiting, c)
 	l.changed.Signal()
 }
@@ -98,7 +98,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	c := l.waiting[0]
 	l.waiting = slices.Delete(l.waiting, 0, 1)
-	c.unaccepted = false
+	c.isInAcceptQueue = false
 	return c, nil
 }
 

@@ -26,11 +26,11 @@ type Network struct {
 	delay time.Duration // one-way latency of a healthy link
 
 	mu             sync.Mutex // also guards all machines, processes and connections
-	names          map[string][]*Machine
+	machinesByName map[string][]*Machine
 	machines       map[netip.Addr]*Machine
-	addresses      int // number of IP addresses allocated
-	dialed         int // number of TCP connections so far
-	ends           map[*conn]struct{}
+	addressCount   int // number of IP addresses allocated
+	dialCount      int // number of TCP connections so far
+	conns          map[*conn]struct{}
 	busyUntil      map[route]time.Time          // when the queue of each Path.Bottleneck will be empty
 	shape          func(from, to *Machine) Link // nil if all links are healthy
 	shapeHadEffect bool                         // the current shape has affected some traffic
@@ -64,8 +64,8 @@ func NewNetwork(delay time.Duration) *Network {
 	if delay <= 0 {
 		panic(fmt.Sprintf("virtual: the network's delay is %v, and must be above 0", delay))
 	}
-	return &Network{delay: delay, names: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{},
-		ends:      map[*conn]struct{}{},
+	return &Network{delay: delay, machinesByName: map[string][]*Machine{}, machines: map[netip.Addr]*Machine{},
+		conns:     map[*conn]struct{}{},
 		busyUntil: map[route]time.Time{}}
 }
 
@@ -87,7 +87,7 @@ func (n *Network) Shape(shape func(from, to *Machine) Link) (hindered bool) {
 func (n *Network) BreakHindered() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for c := range n.ends {
+	for c := range n.conns {
 		if n.shapedLink(c.process.machine, c.peer.process.machine).State != Open {
 			n.shapeHadEffect = true
 			c.abort(errReset)
@@ -112,21 +112,21 @@ func (n *Network) shapedLink(from, to *Machine) Link {
 // the lock.
 func (n *Network) effectiveLink(from, to *Machine) Link {
 	link := n.shapedLink(from, to)
-	if from != to && (from.off || to.off) {
+	if from != to && (from.isDisconnected || to.isDisconnected) {
 		link.State = Dropping
 	}
 	link.Delay += n.delay
 	return link
 }
 
-// noteUse records that a link is carrying traffic, for the result of Shape. The caller holds the lock.
-func (n *Network) noteUse(from, to *Machine) {
+// markLinkUsed records that a link is carrying traffic, for the result of Shape. The caller holds the lock.
+func (n *Network) markLinkUsed(from, to *Machine) {
 	n.shapeHadEffect = n.shapeHadEffect || n.shapedLink(from, to) != Link{}
 }
 
 // advanceAll makes every connection re-evaluate its link. The caller holds the lock.
 func (n *Network) advanceAll() {
-	for c := range n.ends {
+	for c := range n.conns {
 		c.advance()
 	}
 }
@@ -135,28 +135,28 @@ func (n *Network) advanceAll() {
 func (n *Network) Alias(name string, m *Machine) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.names[name] = append(n.names[name], m)
+	n.machinesByName[name] = append(n.machinesByName[name], m)
 }
 
 // Unalias undoes Alias.
 func (n *Network) Unalias(name string, m *Machine) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.names[name] = slices.DeleteFunc(n.names[name], func(other *Machine) bool { return other == m })
+	n.machinesByName[name] = slices.DeleteFunc(n.machinesByName[name], func(other *Machine) bool { return other == m })
 }
 
 // Machine is a virtual host with a name and one IP address.
 type Machine struct {
 	Name string
 
-	network   *Network
-	ip        netip.Addr
-	off       bool
-	dnsDown   bool
-	received  int
-	lastPort  uint16
-	listeners []*listener               // open listeners
-	stale     map[*Machine]staleAddress // its old address, as cached by each other machine
+	network        *Network
+	ip             netip.Addr
+	isDisconnected bool
+	dnsDown        bool
+	bytesReceived  int
+	lastPort       uint16
+	listeners      []*listener               // open listeners
+	staleAddresses map[*Machine]staleAddress // its old address, as cached by each other machine
 }
 
 type staleAddress struct {
@@ -166,19 +166,19 @@ type staleAddress struct {
 
 // Add creates a machine that is switched on.
 func (n *Network) Add(name string) *Machine {
-	m := &Machine{Name: name, network: n, stale: map[*Machine]staleAddress{}}
+	m := &Machine{Name: name, network: n, staleAddresses: map[*Machine]staleAddress{}}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	m.takeAddress()
-	n.names[name] = append(n.names[name], m)
+	m.allocateAddress()
+	n.machinesByName[name] = append(n.machinesByName[name], m)
 	return m
 }
 
-func (m *Machine) takeAddress() {
+func (m *Machine) allocateAddress() {
 	n := m.network
 	delete(n.machines, m.ip)
-	n.addresses++
-	m.ip = netip.AddrFrom4([4]byte{198, 18, byte(n.addresses >> 8), byte(n.addresses)}) // reserved for tests (RFC 2544)
+	n.addressCount++
+	m.ip = netip.AddrFrom4([4]byte{198, 18, byte(n.addressCount >> 8), byte(n.addressCount)}) // reserved for tests (RFC 2544)
 	n.machines[m.ip] = m
 }
 
@@ -191,10 +191,10 @@ func (m *Machine) Renumber(cachedFor func(asker *Machine) time.Duration) {
 	defer n.mu.Unlock()
 	for _, asker := range n.sortedMachines() {
 		if asker != m {
-			m.stale[asker] = staleAddress{m.addressFor(asker), time.Now().Add(cachedFor(asker))}
+			m.staleAddresses[asker] = staleAddress{m.addressFor(asker), time.Now().Add(cachedFor(asker))}
 		}
 	}
-	m.takeAddress()
+	m.allocateAddress()
 	n.advanceAll()
 }
 
@@ -207,7 +207,7 @@ func (n *Network) sortedMachines() []*Machine {
 }
 
 func (m *Machine) addressFor(asker *Machine) netip.Addr {
-	if old := m.stale[asker]; time.Now().Before(old.until) {
+	if old := m.staleAddresses[asker]; time.Now().Before(old.until) {
 		return old.ip
 	}
 	return m.ip
@@ -217,7 +217,7 @@ func (m *Machine) addressFor(asker *Machine) netip.Addr {
 func (m *Machine) SetDisconnected(off bool) {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
-	m.off = off
+	m.isDisconnected = off
 	m.network.advanceAll()
 }
 
@@ -232,7 +232,7 @@ func (m *Machine) SetDNSDown(down bool) {
 func (m *Machine) Received() int {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
-	return m.received
+	return m.bytesReceived
 }
 
 // Connections counts the machine's open TCP sockets, by the name of the machine at their other end.
@@ -240,7 +240,7 @@ func (m *Machine) Connections() map[string]int {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
 	count := map[string]int{}
-	for c := range m.network.ends {
+	for c := range m.network.conns {
 		if c.process.machine == m && !c.closed && c.local.Network() == "tcp" {
 			count[c.peer.process.machine.Name]++
 		}

@@ -42,7 +42,7 @@ func (c *conn) enterPath(size int) (lag time.Duration) {
 	if link.Bottleneck > 0 {
 		busyUntil := c.process.machine.network.busyUntil
 		r := c.route()
-		busyUntil[r] = later(busyUntil[r], time.Now()).Add(
+		busyUntil[r] = laterOf(busyUntil[r], time.Now()).Add(
 			time.Duration(size) * time.Second / time.Duration(link.Bottleneck),
 		)
 		lag += time.Until(busyUntil[r])
@@ -56,11 +56,11 @@ func (c *conn) TCPState() (rtt, minRTT time.Duration, unacked int) {
 	c.changed.L.Lock()
 	defer c.changed.L.Unlock()
 	minRTT = c.link().Delay + c.peer.link().Delay
-	return minRTT + c.queueing() + c.peer.queueing(), minRTT, c.inFlightBytes
+	return minRTT + c.queueDelay() + c.peer.queueDelay(), minRTT, c.inFlightBytes
 }
 
-// queueing returns how long a new segment would wait for bandwidth. The caller holds the lock.
-func (c *conn) queueing() (wait time.Duration) {
+// queueDelay returns how long a new segment would wait for bandwidth. The caller holds the lock.
+func (c *conn) queueDelay() (wait time.Duration) {
 	link := c.link()
 	if link.Bottleneck > 0 {
 		wait = max(0, time.Until(c.process.machine.network.busyUntil[c.route()]))

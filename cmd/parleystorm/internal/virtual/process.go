@@ -43,7 +43,7 @@ func (p *Process) end(endConn func(*conn)) {
 	defer n.mu.Unlock()
 	p.ended = true
 	p.frozen = false
-	for c := range n.ends {
+	for c := range n.conns {
 		if c.process == p {
 			endConn(c)
 		}
@@ -80,7 +80,7 @@ func (p *Process) Lookup(_ context.Context, name string) (list []netip.Addr, err
 	if p.machine.dnsDown && name != p.machine.Name {
 		return nil, &net.DNSError{Err: "server misbehaving", Name: name, IsTemporary: true}
 	}
-	for _, m := range n.names[name] {
+	for _, m := range n.machinesByName[name] {
 		list = append(list, m.addressFor(p.machine))
 	}
 	if len(list) == 0 {

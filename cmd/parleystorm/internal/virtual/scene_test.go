@@ -175,10 +175,10 @@ func (s *scene) wantAtRest(ends int) {
 	pass(time.Hour)
 	s.net.mu.Lock()
 	defer s.net.mu.Unlock()
-	if len(s.net.ends) != ends {
-		s.Errorf("the network knows %d ends of connections, want %d", len(s.net.ends), ends)
+	if len(s.net.conns) != ends {
+		s.Errorf("the network knows %d ends of connections, want %d", len(s.net.conns), ends)
 	}
-	for c := range s.net.ends {
+	for c := range s.net.conns {
 		if !c.timerAt.IsZero() {
 			s.Errorf("the timer of %v is still set, to %v", c.local, c.timerAt)
 		}

@@ -42,7 +42,7 @@ type sender struct {
 	silentSince  time.Time // when the peer stopped acknowledging
 	retransmitAt time.Time // the first retransmission after the link healed
 	fullSince    time.Time // see checkZeroWindow
-	probeAt      time.Time // see probe
+	probeAt      time.Time // see sendKeepalive
 }
 
 type segment struct {
@@ -70,16 +70,16 @@ func (c *conn) link() Link {
 	switch {
 	case from != to && (from.ip != c.ip || to.ip != c.peer.ip):
 		link.State = Dropping
-	case c.silenced != Open:
-		link.State = max(link.State, c.silenced)
+	case c.silenceMode != Open:
+		link.State = max(link.State, c.silenceMode)
 	case link.State == Open && (c.process.frozen || c.peer.process.frozen):
 		link.State = Holding
 	}
 	return link
 }
 
-func (c *conn) noteUse() {
-	c.process.machine.network.noteUse(c.process.machine, c.peer.process.machine)
+func (c *conn) markLinkUsed() {
+	c.process.machine.network.markLinkUsed(c.process.machine, c.peer.process.machine)
 }
 
 func (c *conn) send(kind segmentKind, b []byte) {
@@ -95,7 +95,7 @@ func (c *conn) send(kind segmentKind, b []byte) {
 func (c *conn) advance() {
 	link := c.link()
 	if len(c.inFlight) > 0 {
-		c.noteUse()
+		c.markLinkUsed()
 	}
 	c.planRetransmission(link)
 	switch {
@@ -112,22 +112,22 @@ func (c *conn) advance() {
 	}
 	c.checkZeroWindow()
 	if c.isDone() && c.peer.isDone() {
-		c.forget()
-		c.peer.forget()
+		c.unregister()
+		c.peer.unregister()
 	}
 }
 
 func (c *conn) isDone() bool { return c.closed && len(c.inFlight) == 0 }
 
-func (c *conn) forget() {
+func (c *conn) unregister() {
 	c.timer.Stop()
-	delete(c.process.machine.network.ends, c)
+	delete(c.process.machine.network.conns, c)
 }
 
 func (c *conn) deliver(link Link) {
 	for len(c.inFlight) > 0 {
 		s := c.inFlight[0]
-		due := c.arrival(s, link)
+		due := c.arrivalTime(s, link)
 		if time.Now().Before(due) {
 			c.wakeAt(due)
 			return
@@ -138,15 +138,15 @@ func (c *conn) deliver(link Link) {
 		c.inFlightBytes -= len(s.bytes)
 		c.peer.receiveSegment(s)
 	}
-	c.probe()
+	c.sendKeepalive()
 }
 
-// arrival returns when the oldest segment will arrive if the link does not change.
-func (c *conn) arrival(s segment, link Link) time.Time {
+// arrivalTime returns when s will arrive if the link does not change. s must be the oldest segment in flight.
+func (c *conn) arrivalTime(s segment, link Link) time.Time {
 	if link.Path != (Path{}) {
 		link.Delay += s.lag
 	}
-	due := later(later(s.sent, c.openSince).Add(link.Delay), c.lastArrival)
+	due := laterOf(laterOf(s.sent, c.openSince).Add(link.Delay), c.lastArrival)
 	if link.BytesPerSecond > 0 {
 		due = due.Add(time.Duration(len(s.bytes)) * time.Second / time.Duration(link.BytesPerSecond))
 	}
@@ -164,14 +164,14 @@ func (c *conn) receiveSegment(s segment) {
 		c.gotFIN = true
 	default:
 		c.received.Write(s.bytes)
-		c.process.machine.received += len(s.bytes)
+		c.process.machine.bytesReceived += len(s.bytes)
 	}
 	c.changed.Broadcast()
 }
 
-// probe models keepalive on an open link. A probe has an effect only if the peer is gone, so only that case is
+// sendKeepalive models keepalive on an open link. A probe has an effect only if the peer is gone, so only that case is
 // simulated.
-func (c *conn) probe() {
+func (c *conn) sendKeepalive() {
 	peerIsGone := c.peer.failure != 0 && len(c.peer.inFlight) == 0
 	if peerIsGone && c.failure == 0 && !c.closed {
 		c.probeAt = cmp.Or(c.probeAt, time.Now().Add(probeEvery))
@@ -187,7 +187,7 @@ func (c *conn) checkAckTimeout() {
 	c.silentSince = cmp.Or(c.silentSince, time.Now())
 	switch {
 	case len(c.inFlight) > 0:
-		c.abortAt(c.firstLoss().Add(cmp.Or(c.ackTimeout, retransmitTimeout)), errTimedOut)
+		c.abortAt(c.firstLossTime().Add(cmp.Or(c.ackTimeout, retransmitTimeout)), errTimedOut)
 	case c.ackTimeout > 0: // this overrides the probe count, but Linux checks it only from the second probe
 		c.abortAt(c.silentSince.Add(max(c.ackTimeout, 2*probeEvery)), errTimedOut)
 	default:
@@ -195,8 +195,8 @@ func (c *conn) checkAckTimeout() {
 	}
 }
 
-// firstLoss returns when the oldest segment was first lost.
-func (c *conn) firstLoss() time.Time { return later(c.silentSince, c.inFlight[0].sent) }
+// firstLossTime returns when the oldest segment was first lost.
+func (c *conn) firstLossTime() time.Time { return laterOf(c.silentSince, c.inFlight[0].sent) }
 
 // planRetransmission computes the time of the first retransmission after a link that dropped segments has healed.
 func (c *conn) planRetransmission(link Link) {
@@ -205,7 +205,7 @@ func (c *conn) planRetransmission(link Link) {
 		return
 	}
 	if c.retransmitAt.IsZero() {
-		c.retransmitAt = c.firstLoss()
+		c.retransmitAt = c.firstLossTime()
 		for pause := minRTO + 2*link.Delay; !c.retransmitAt.After(time.Now()); pause = min(2*pause, maxRTO) {
 			c.retransmitAt = c.retransmitAt.Add(pause)
 		}
@@ -231,7 +231,7 @@ func (c *conn) abortAt(at time.Time, why syscall.Errno) {
 		c.wakeAt(at)
 		return
 	}
-	c.noteUse()
+	c.markLinkUsed()
 	c.abort(why)
 }
 
@@ -253,7 +253,7 @@ func (c *conn) wakeAt(at time.Time) {
 	}
 }
 
-func later(a, b time.Time) time.Time {
+func laterOf(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a
 	}

@@ -214,5 +214,5 @@ func TestHalfClosedConnectionToVanishedPeerIsForgotten(t *testing.T) {
 func (s *scene) countEnds() int {
 	s.net.mu.Lock()
 	defer s.net.mu.Unlock()
-	return len(s.net.ends)
+	return len(s.net.conns)
 }

@@ -18,17 +18,17 @@ import (
 )
 
 type connection struct {
-	rules   *webfailover.Tab
-	servers []string // addresses, in the order that rules indexes them
-	began   time.Time
-	timer   *time.Timer // fires at rules.Deadline
+	failover *webfailover.Tab
+	servers  []string // addresses, in the order of the state machine's server indexes
+	began    time.Time
+	timer    *time.Timer // fires at failover.Deadline
 
-	// socket is the main connection, and inquiry is a second one to a standby server. Each is nil unless it is open or
-	// opening.
-	socket, inquiry    *socket
-	search             []context.CancelFunc // cancels the requests of the current server search
-	cancelCookieUpdate context.CancelFunc   // nil until the first cookie update
-	epoch              uint64               // the cluster's epoch
+	// socket is the main connection, and standbySocket is a second one to a standby server. Each is nil unless it is
+	// open or opening.
+	socket, standbySocket *socket
+	searchCancels         []context.CancelFunc // cancels the requests of the current server search
+	cancelCookieUpdate    context.CancelFunc   // nil until the first cookie update
+	epoch                 uint64               // the cluster's epoch
 }
 
 // socket is a WebSocket that is opening or open.
@@ -61,9 +61,9 @@ var socketClosedReply = replica.Reply{Class: session.Unknown, Code: string(repli
 
 func (p *Page) now() time.Duration { return time.Since(p.began) }
 
-func (p *Page) resetRules(servers []string, home int) {
+func (p *Page) resetFailover(servers []string, home int) {
 	p.servers = servers
-	p.rules = webfailover.New(webfailover.Config{Servers: len(servers), Home: home,
+	p.failover = webfailover.New(webfailover.Config{Servers: len(servers), Home: home,
 		Visible: p.cfg.Visible, Seed: p.cfg.Seed})
 }
 
@@ -76,10 +76,10 @@ func (p *Page) learnServers(servers []string, own string) {
 	if slices.Equal(servers, p.servers) {
 		return
 	}
-	p.resetRules(servers, slices.Index(servers, own))
+	p.resetFailover(servers, slices.Index(servers, own))
 	var done webfailover.Output
-	p.rules.Step(p.now(), webfailover.Connect{}, &done)
-	p.rules.Step(p.now(), webfailover.Opened{}, &done)
+	p.failover.Step(p.now(), webfailover.Connect{}, &done)
+	p.failover.Step(p.now(), webfailover.Opened{}, &done)
 	p.reportBusy()
 	p.step(webfailover.Frame{Attached: true})
 	p.updateCookies()
@@ -88,34 +88,34 @@ func (p *Page) learnServers(servers []string, own string) {
 // step passes an input to the state machine and performs the actions that it outputs.
 func (p *Page) step(in webfailover.Input) {
 	var out webfailover.Output
-	p.rules.Step(p.now(), in, &out)
-	p.timer.Reset(p.rules.Deadline() - p.now())
-	searched := len(p.search) > 0
+	p.failover.Step(p.now(), in, &out)
+	p.timer.Reset(p.failover.Deadline() - p.now())
+	searched := len(p.searchCancels) > 0
 	if out.EndSearch {
-		for _, cancel := range p.search {
+		for _, cancel := range p.searchCancels {
 			cancel()
 		}
-		p.search = nil
+		p.searchCancels = nil
 	}
 	if out.EndInquiry {
-		p.inquiry.close()
-		p.inquiry = nil
+		p.standbySocket.close()
+		p.standbySocket = nil
 	}
 	if out.Close {
 		p.dropSocket()
 	}
 	switch {
 	case out.Dial:
-		p.socket = p.dial(p.servers[p.rules.Server()])
+		p.socket = p.dial(p.servers[p.failover.Server()])
 		if searched {
 			p.updateCookies()
 		}
 	case out.Inquire:
-		p.inquiry = p.dial(p.servers[p.rules.Standby()])
-		p.requestHeartbeats(p.inquiry, webfailover.VisibleHeartbeat)
+		p.standbySocket = p.dial(p.servers[p.failover.Standby()])
+		p.requestHeartbeats(p.standbySocket, webfailover.VisibleHeartbeat)
 	case out.Adopt:
-		p.socket = p.inquiry
-		p.inquiry = nil
+		p.socket = p.standbySocket
+		p.standbySocket = nil
 		p.identify()
 	}
 	if out.HeartbeatInterval > 0 && p.socket != nil {
@@ -139,7 +139,7 @@ func (p *Page) requestHeartbeats(s *socket, every time.Duration) {
 
 func (p *Page) startRequest(r webfailover.Request) {
 	ctx, cancel := context.WithCancel(p.ctx)
-	p.search = append(p.search, cancel)
+	p.searchCancels = append(p.searchCancels, cancel)
 	address := p.servers[r.Server]
 	p.workers.Go(func() {
 		verdict := p.probeSession(ctx, address)
@@ -161,7 +161,7 @@ func (p *Page) dial(address string) *socket {
 	return s
 }
 
-// serve opens a socket and reads from it until it closes. An inquiry may become the main socket in the meantime.
+// serve opens a socket and reads from it until it closes. A standby socket may become the main socket in the meantime.
 func (p *Page) serve(s *socket) {
 	options := &websocket.DialOptions{HTTPClient: p.browser, HTTPHeader: http.Header{"Origin": {p.cfg.URL}}}
 	ws, _, err := websocket.Dial(s.ctx, s.address+p.SocketPath(), options)
@@ -215,11 +215,11 @@ func (p *Page) dropSocket() {
 	}
 }
 
-// identify has a majority confirm the device and the log position that the page has seen, and then subscribes to the
-// feed.
+// identify asks the cluster to confirm the device and the log position that the page has seen, and then subscribes to
+// the feed.
 func (p *Page) identify() {
 	s := p.socket
-	p.call(p.anchoredCall(replica.Call{Query: replica.Whoami{}}), func(who *replica.Reply) {
+	p.call(p.withAnchor(replica.Call{Query: replica.Whoami{}}), func(who *replica.Reply) {
 		switch {
 		case s != p.socket:
 		case who.Code != "":
@@ -230,7 +230,7 @@ func (p *Page) identify() {
 	})
 }
 
-func (p *Page) anchoredCall(c replica.Call) replica.Call {
+func (p *Page) withAnchor(c replica.Call) replica.Call {
 	c.Pos.Epoch = p.epoch
 	c.Anchor = p.anchor
 	return c
@@ -284,7 +284,7 @@ func (p *Page) receive(s *socket, text []byte) {
 		p.learnServers(f.servers, f.address)
 	}
 	for _, a := range f.Attached {
-		p.notePosition(a.GetIndex(), a.GetCheck())
+		p.recordPosition(a.GetIndex(), a.GetCheck())
 		p.openFeed(a.GetAfter())
 		p.resume()
 	}
@@ -304,7 +304,7 @@ func (p *Page) receive(s *socket, text []byte) {
 	}
 }
 
-func (p *Page) notePosition(index, check uint64) {
+func (p *Page) recordPosition(index, check uint64) {
 	if index > p.anchor.Index && (check != 0 || p.anchor.Check == 0) {
 		p.anchor = session.Anchor{Index: index, Check: check}
 	}
@@ -322,7 +322,7 @@ func (p *Page) handleReply(w *wire.Reply) {
 			s.address, p.anchor.Index)
 		return
 	}
-	p.notePosition(w.GetIndex(), w.GetCheck())
+	p.recordPosition(w.GetIndex(), w.GetCheck())
 	if r.ID == probeID {
 		verdict := webfailover.Ready
 		if code := replica.Code(r.Code); code == replica.Unavailable || code == replica.NotLeader {

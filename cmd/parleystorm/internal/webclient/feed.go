@@ -36,7 +36,7 @@ func (p *Page) Show(id chat.ConversationID) {
 }
 
 func (p *Page) sendScreen() {
-	if p.rules.Online() {
+	if p.failover.Online() {
 		p.send(p.socket, &wire.ClientFrame{Screen: &wire.Screen{Conversations: p.screen}})
 	}
 }
@@ -73,7 +73,7 @@ func (p *Page) handlePushes(pushes []*wire.Push) {
 			p.failf("read a push of %s: %w", p.socket.address, err)
 			return
 		}
-		p.notePosition(w.GetIndex(), w.GetCheck())
+		p.recordPosition(w.GetIndex(), w.GetCheck())
 		if !push.IsEvent() {
 			continue
 		}

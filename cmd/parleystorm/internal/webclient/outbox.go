@@ -23,9 +23,9 @@ const (
 )
 
 type outbox struct {
-	commands []*request  // pending, in order
-	next     uint64      // sequence number of the first command; 0 if not yet known
-	pause    *time.Timer // delays the next attempt; nil if it may be sent now
+	commands   []*request  // pending, in order
+	nextSeq    uint64      // sequence number of the first command; 0 if not yet known
+	retryTimer *time.Timer // delays the next attempt; nil if it may be sent now
 
 	queries []*request // waiting for a connection
 }
@@ -33,8 +33,8 @@ type outbox struct {
 // request is a command or query, across all of its attempts.
 type request struct {
 	client.Request
-	op    uint64 // its ID in the history; 0 before the first attempt
-	after uint64 // the page's log position before the first attempt
+	historyID      uint64 // its ID in the history; 0 before the first attempt
+	positionBefore uint64 // the page's log position before the first attempt
 }
 
 // Start is like client.Client.Start, for a Command or a Query. Done must not block, and is not called if the page stops
@@ -64,16 +64,16 @@ func (p *Page) resume() {
 	}
 }
 
-func (p *Page) begin(r *request, dseq uint64) {
-	if r.op == 0 {
-		r.op = newRecordID()
-		r.after = p.anchor.Index
-		p.record(client.Observation{Kind: client.Called, Op: r.op, DSeq: dseq, Command: r.Command, Query: r.Query})
+func (p *Page) recordCall(r *request, dseq uint64) {
+	if r.historyID == 0 {
+		r.historyID = newRecordID()
+		r.positionBefore = p.anchor.Index
+		p.record(client.Observation{Kind: client.Called, Op: r.historyID, DSeq: dseq, Command: r.Command, Query: r.Query})
 	}
 }
 
-func (p *Page) settle(r *request, dseq uint64, reply *replica.Reply) {
-	p.record(client.Observation{Kind: client.Answered, Op: r.op, DSeq: dseq, Reply: *reply})
+func (p *Page) completeRequest(r *request, dseq uint64, reply *replica.Reply) {
+	p.record(client.Observation{Kind: client.Answered, Op: r.historyID, DSeq: dseq, Reply: *reply})
 	r.Done(client.Outcome{DSeq: dseq, Reply: *reply})
 }
 
@@ -91,17 +91,17 @@ func pauseAfter(r *replica.Reply) time.Duration {
 }
 
 func (p *Page) ask(r *request) {
-	if !p.rules.Online() {
+	if !p.failover.Online() {
 		p.queries = append(p.queries, r)
 		return
 	}
-	p.begin(r, 0)
+	p.recordCall(r, 0)
 	p.call(replica.Call{Query: r.Query}, func(reply *replica.Reply) {
 		switch {
 		case isTemporary(reply):
 			p.after(p.ctx, pauseAfter(reply), func() { p.ask(r) })
 		case isDecided(reply):
-			p.settle(r, 0, reply)
+			p.completeRequest(r, 0, reply)
 		default:
 			p.failf("a %T is refused with %s %s", r.Query, reply.Code, reply.Why)
 		}
@@ -112,38 +112,38 @@ func (p *Page) ask(r *request) {
 // and fetches the next sequence number.
 func (p *Page) sendNext() {
 	switch s := p.socket; {
-	case !p.rules.Online() || p.pause != nil:
+	case !p.failover.Online() || p.retryTimer != nil:
 	case !s.anchored:
 		p.pauseFor(retryAfter)
 		probe := replica.Call{Command: chat.Void{}, DSeq: probeSeq}
-		p.call(p.anchoredCall(probe), func(reply *replica.Reply) { p.handleProbeReply(s, reply) })
+		p.call(p.withAnchor(probe), func(reply *replica.Reply) { p.handleProbeReply(s, reply) })
 	case len(p.commands) > 0:
 		r := p.commands[0]
-		p.begin(r, p.next)
+		p.recordCall(r, p.nextSeq)
 		p.pauseFor(retryAfter)
-		attempt := replica.Call{Command: r.Command, DSeq: p.next, Through: p.next - 1}
-		p.call(p.anchoredCall(attempt), func(reply *replica.Reply) { p.handleCommandReply(r, reply) })
+		attempt := replica.Call{Command: r.Command, DSeq: p.nextSeq, Through: p.nextSeq - 1}
+		p.call(p.withAnchor(attempt), func(reply *replica.Reply) { p.handleCommandReply(r, reply) })
 	}
 }
 
 func (p *Page) pauseFor(d time.Duration) {
-	if p.pause != nil {
-		p.pause.Stop()
+	if p.retryTimer != nil {
+		p.retryTimer.Stop()
 	}
 	var mine *time.Timer
 	mine = p.after(p.ctx, min(d, maxPause), func() {
-		if p.pause == mine {
+		if p.retryTimer == mine {
 			p.endPause()
 		}
 	})
-	p.pause = mine
+	p.retryTimer = mine
 }
 
 func (p *Page) endPause() {
-	if p.pause != nil {
-		p.pause.Stop()
+	if p.retryTimer != nil {
+		p.retryTimer.Stop()
 	}
-	p.pause = nil
+	p.retryTimer = nil
 	p.sendNext()
 }
 
@@ -151,7 +151,7 @@ func (p *Page) handleProbeReply(s *socket, reply *replica.Reply) {
 	switch session.Code(reply.Code) {
 	case session.SeqGap:
 		s.anchored = true
-		p.next = cmp.Or(p.next, reply.Expected)
+		p.nextSeq = cmp.Or(p.nextSeq, reply.Expected)
 		p.endPause()
 	case session.NoSession:
 		p.failf("%s does not know the device: %s", s.address, reply.Why)
@@ -170,14 +170,14 @@ func (p *Page) handleCommandReply(r *request, reply *replica.Reply) {
 	case !isDecided(reply) && (isTemporary(reply) || reply.Code == string(replica.NoSpace)):
 		p.pauseFor(pauseAfter(reply))
 	case !isDecided(reply) || misnumbered:
-		p.failf("command %d, a %T, is refused with %s %s", p.next, r.Command, reply.Code, reply.Why)
-	case reply.Replayed && uint64(reply.Pos.Index) <= r.after:
+		p.failf("command %d, a %T, is refused with %s %s", p.nextSeq, r.Command, reply.Code, reply.Why)
+	case reply.Replayed && uint64(reply.Pos.Index) <= r.positionBefore:
 		p.failf("command %d was first sent after position %d, and gets the answer of position %d",
-			p.next, r.after, reply.Pos.Index)
+			p.nextSeq, r.positionBefore, reply.Pos.Index)
 	default:
-		p.settle(r, p.next, reply)
+		p.completeRequest(r, p.nextSeq, reply)
 		p.commands = p.commands[1:]
-		p.next++
+		p.nextSeq++
 		p.endPause()
 	}
 }

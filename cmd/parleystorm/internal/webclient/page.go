@@ -73,7 +73,7 @@ func (p *Page) Run() error {
 	p.began = time.Now()
 	p.timer = time.NewTimer(webfailover.Never)
 	defer p.timer.Stop()
-	p.resetRules([]string{p.cfg.URL}, 0) // the servers' own addresses arrive on the socket
+	p.resetFailover([]string{p.cfg.URL}, 0) // the servers' own addresses arrive on the socket
 	p.step(webfailover.Connect{})
 	for {
 		var do func()

@@ -14,15 +14,15 @@ func (p *Page) ReloadAfterRestore(epoch uint64) {
 		p.epoch = epoch
 		p.anchor.Check = 0 // a restore starts a new hash chain
 		p.forgetSealedCookies()
-		for _, cancel := range p.search {
+		for _, cancel := range p.searchCancels {
 			cancel()
 		}
-		p.search = nil
-		if p.inquiry != nil {
-			p.inquiry.close()
-			p.inquiry = nil
+		p.searchCancels = nil
+		if p.standbySocket != nil {
+			p.standbySocket.close()
+			p.standbySocket = nil
 		}
-		p.resetRules([]string{p.cfg.URL}, 0)
+		p.resetFailover([]string{p.cfg.URL}, 0)
 		if p.socket != nil {
 			p.dropSocket()
 		}

@@ -103,7 +103,7 @@ var errOffline = errors.New("the page is offline")
 func (p *Page) Fetch(ctx context.Context, r Request) (Answer, error) {
 	online := make(chan *socket, 1)
 	p.post(p.ctx, func() {
-		if p.rules.Online() {
+		if p.failover.Online() {
 			online <- p.socket
 		}
 		close(online)
@@ -214,18 +214,18 @@ func (p *Page) updateCookies() {
 	var ctx context.Context
 	ctx, p.cancelCookieUpdate = context.WithCancel(p.ctx)
 	isCurrent := func(address string) bool { return address == p.socket.address }
-	p.passTickets(ctx, slices.DeleteFunc(append(slices.Clone(p.servers), p.cfg.URL), isCurrent), time.Second)
+	p.spreadCookies(ctx, slices.DeleteFunc(append(slices.Clone(p.servers), p.cfg.URL), isCurrent), time.Second)
 }
 
-func (p *Page) passTickets(ctx context.Context, left []string, pause time.Duration) {
-	issuer := p.servers[p.rules.Server()]
+func (p *Page) spreadCookies(ctx context.Context, left []string, pause time.Duration) {
+	issuer := p.servers[p.failover.Server()]
 	if p.socket != nil {
 		issuer = p.socket.address
 	}
 	p.workers.Go(func() {
 		left := p.setCookies(ctx, issuer, left)
 		if len(left) > 0 {
-			p.after(ctx, pause, func() { p.passTickets(ctx, left, min(2*pause, 15*time.Second)) })
+			p.after(ctx, pause, func() { p.spreadCookies(ctx, left, min(2*pause, 15*time.Second)) })
 		}
 	})
 }

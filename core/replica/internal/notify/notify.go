@@ -72,8 +72,8 @@ type subscriptionState struct {
 // acceptedAlerts records that the service has accepted a conversation's alerts up to a message. Older alerts of other
 // conversations may still be pending.
 type acceptedAlerts struct {
-	conversation chat.ConversationID
-	message      uint64
+	conversation     chat.ConversationID
+	lastMessageIndex uint64
 }
 
 const (
@@ -208,14 +208,14 @@ func dueAlerts(h Host, t *subscriptionState, dev chat.DeviceID, alerts []chat.Al
 		}
 	}
 	t.acceptedAhead = slices.DeleteFunc(t.acceptedAhead, func(done acceptedAlerts) bool {
-		return done.message <= t.handledThrough
+		return done.lastMessageIndex <= t.handledThrough
 	})
 	return due
 }
 
 func (t *subscriptionState) hasAccepted(alert *chat.Alert) bool {
 	return slices.ContainsFunc(t.acceptedAhead, func(done acceptedAlerts) bool {
-		return done.conversation == alert.Conversation && alert.Message <= done.message
+		return done.conversation == alert.Conversation && alert.Message <= done.lastMessageIndex
 	})
 }
 

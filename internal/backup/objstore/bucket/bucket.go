@@ -33,7 +33,7 @@ type Bucket struct {
 	streamPartSize    int64         // bytes per request otherwise; buffered in memory
 
 	versioning versioning
-	expiry     expiry
+	expiry     versionExpiryCache
 
 	mu     sync.Mutex
 	keys   accessKeys  // most recently loaded credentials
@@ -104,7 +104,7 @@ func (b *Bucket) request(ctx context.Context, do func(*minio.Core) error) error 
 		f := b.translateError(err, k)
 		most := maxAttempts
 		pause := b.retryDelay * time.Duration(attempt*attempt)
-		if f.busy {
+		if f.isServiceBusy {
 			most = maxAttemptsIfBusy
 			// Add jitter so that servers don't retry in lockstep.
 			pause = b.retryDelay<<attempt + rand.N(b.retryDelay<<attempt+1)
@@ -140,7 +140,7 @@ func (b *Bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 		body, _, _, err = c.GetObject(ctx, b.location.bucket, b.location.key(name), minio.GetObjectOptions{})
 		return err
 	})
-	if err = b.confirmMissing(ctx, name, err); err != nil {
+	if err = b.confirmObjectMissing(ctx, name, err); err != nil {
 		return nil, b.wrap("read from", err)
 	}
 	return &downloadReader{body, ctx, b}, nil
@@ -170,7 +170,7 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 	err := b.request(ctx, func(c *minio.Core) error {
 		return c.RemoveObject(ctx, b.location.bucket, b.location.key(name), minio.RemoveObjectOptions{})
 	})
-	if err = b.confirmMissing(ctx, name, err); errors.Is(err, fs.ErrNotExist) {
+	if err = b.confirmObjectMissing(ctx, name, err); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err == nil {
 		b.lookForOldVersions(ctx)
@@ -179,9 +179,10 @@ func (b *Bucket) Remove(ctx context.Context, name string) error {
 	return b.wrap("delete from", err)
 }
 
-// confirmMissing converts a NoSuchKey error into fs.ErrNotExist, but only if a listing confirms it. The library reports
-// every 404 as NoSuchKey, including one from a misconfigured proxy, and a missing attachment may be declared lost.
-func (b *Bucket) confirmMissing(ctx context.Context, name string, err error) error {
+// confirmObjectMissing converts a NoSuchKey error into fs.ErrNotExist, but only if a listing confirms it. The library
+// reports every 404 as NoSuchKey, including one from a misconfigured proxy, and a missing attachment may be declared
+// lost.
+func (b *Bucket) confirmObjectMissing(ctx context.Context, name string, err error) error {
 	if f, is := errors.AsType[*requestError](err); !is || f.code != minio.NoSuchKey {
 		return err
 	}

@@ -55,7 +55,7 @@ var ErrNoCredentials = errors.New("there are no credentials")
 
 type accessKeys struct {
 	id, secret, token string
-	section           string // of the file that they come from; empty for the environment
+	section           string // the file's section that has the keys; empty for the environment
 }
 
 // loadFor is like load, but withholds a session token that belongs to another service. The secret key needs no such
@@ -103,7 +103,7 @@ func (c Credentials) load(at Location) (accessKeys, error) {
 	case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errOtherBuckets):
 		return k, err
 	case c.Getenv(accessKeyIDVar)+c.Getenv(secretKeyVar) != "":
-		return keysFrom("the environment", c.Getenv)
+		return parseAccessKeys("the environment", c.Getenv)
 	case c.Getenv(credentialsFileVar) != "":
 		return keysFromFile(c.Getenv(credentialsFileVar), named, at)
 	}
@@ -123,7 +123,7 @@ func keysFromFile(file, place string, at Location) (accessKeys, error) {
 	if err != nil {
 		return accessKeys{}, fmt.Errorf("%s: %w", place, err)
 	}
-	k, err := keysFrom(place, func(name string) string { return values[name] })
+	k, err := parseAccessKeys(place, func(name string) string { return values[name] })
 	k.section = section
 	return k, err
 }
@@ -179,7 +179,7 @@ func sectionName(line string) (name string, is bool) {
 	return strings.TrimSpace(line[1 : len(line)-1]), true
 }
 
-func keysFrom(place string, get func(name string) string) (accessKeys, error) {
+func parseAccessKeys(place string, get func(name string) string) (accessKeys, error) {
 	value := func(name string) string { return strings.TrimSpace(get(name)) }
 	for _, name := range []string{accessKeyIDVar, secretKeyVar, sessionTokenVar} {
 		switch {

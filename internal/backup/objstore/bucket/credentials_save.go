@@ -27,7 +27,7 @@ func ReadCredentials(data []byte, at Location) (Credentials, error) {
 	values, _, err := parseCredentials(text, at)
 	getenv := func(name string) string { return values[name] }
 	if err == nil {
-		_, err = keysFrom("it", getenv)
+		_, err = parseAccessKeys("it", getenv)
 	}
 	return Credentials{Getenv: getenv}, err
 }

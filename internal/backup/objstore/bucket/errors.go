@@ -19,11 +19,11 @@ import (
 // requestError is a user-facing description of a failed request. It doesn't wrap the library's error, which may quote
 // the request.
 type requestError struct {
-	text      string
-	code      string // S3 error code, if any
-	transient bool   // a retry may succeed
-	busy      bool   // the service asked for a retry after a longer delay
-	timedOut  bool   // a retry may succeed, but would take as long again
+	text          string
+	code          string // S3 error code, if any
+	transient     bool   // a retry may succeed
+	isServiceBusy bool   // the service asked for a retry after a longer delay
+	timedOut      bool   // a retry may succeed, but would take as long again
 }
 
 func (f *requestError) Error() string { return f.text }
@@ -100,8 +100,8 @@ func translateErrorResponse(r minio.ErrorResponse, k accessKeys) *requestError {
 	// A load balancer responds without an S3 error code.
 	hasBusyStatus := slices.Contains([]int{http.StatusTooManyRequests, http.StatusBadGateway,
 		http.StatusServiceUnavailable, http.StatusGatewayTimeout}, r.StatusCode)
-	f.busy = hasBusyCode || hasBusyStatus
-	f.transient = f.busy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
+	f.isServiceBusy = hasBusyCode || hasBusyStatus
+	f.transient = f.isServiceBusy || r.StatusCode >= 500 || r.Code == "RequestTimeout" || r.Code == "BadDigest"
 	switch remedy := remedies[r.Code]; {
 	case remedy != "":
 		f.text = fmt.Sprintf("%s (%s)", remedy, r.Code)

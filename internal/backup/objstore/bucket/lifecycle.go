@@ -11,11 +11,11 @@ import (
 	"github.com/minio/minio-go/v7/pkg/lifecycle"
 )
 
-// Operators version a bucket on purpose, so that a stolen key can't erase it. Erased data then still disappears if a
-// lifecycle rule expires the old versions, so such a bucket deserves no warning.
+// Operators may enable versioning on purpose, so that a stolen key can't erase the bucket. If a lifecycle rule expires
+// old versions, erased data still disappears, so such a bucket needs no warning.
 
-// expiry is what the bucket's lifecycle rules said about old versions when they were last read.
-type expiry struct {
+// versionExpiryCache caches whether the bucket's lifecycle rules expire old versions.
+type versionExpiryCache struct {
 	mu      sync.Mutex
 	hasRule bool
 	readAt  time.Time

@@ -67,7 +67,7 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *partSplitter) (err
 	}
 	defer func() {
 		if err != nil {
-			b.abort(ctx, key, upload)
+			b.abortUpload(ctx, key, upload)
 		}
 	}()
 	var done []minio.CompletePart
@@ -96,7 +96,7 @@ func (b *Bucket) putParts(ctx context.Context, key string, s *partSplitter) (err
 	if err != nil && !b.hasParts(ctx, key, s.partSize, sums) {
 		return err
 	}
-	b.abortAbandoned(ctx)
+	b.abortAbandonedUploads(ctx)
 	return nil
 }
 
@@ -121,17 +121,18 @@ func (b *Bucket) hasParts(ctx context.Context, key string, partSize int64, sums 
 	return extra == 0 && err == io.EOF
 }
 
-// abort deletes the parts of a multipart upload, even if ctx is cancelled. If it fails, abortAbandoned cleans up later.
-func (b *Bucket) abort(ctx context.Context, key, upload string) {
+// abortUpload deletes the parts of a multipart upload, even if ctx is cancelled. If it fails, abortAbandonedUploads
+// cleans up later.
+func (b *Bucket) abortUpload(ctx context.Context, key, upload string) {
 	ctx, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer stop()
 	_ = b.request(ctx, func(c *minio.Core) error { return c.AbortMultipartUpload(ctx, b.location.bucket, key, upload) })
 }
 
-// abortAbandoned aborts the multipart uploads that killed processes left under this prefix. Their parts are billed but
-// don't appear in listings. Other programs may share the prefix, so it touches only keys with a path element that
-// starts with "parley-", as all of Parley's do.
-func (b *Bucket) abortAbandoned(ctx context.Context) {
+// abortAbandonedUploads aborts the multipart uploads that killed processes left under this prefix. Their parts are
+// billed but don't appear in listings. Other programs may share the prefix, so it touches only keys with a path element
+// that starts with "parley-", as all of Parley's do.
+func (b *Bucket) abortAbandonedUploads(ctx context.Context) {
 	var found minio.ListMultipartUploadsResult
 	// Errors are ignored because the credentials may not have this permission.
 	_ = b.request(ctx, func(c *minio.Core) (err error) {
@@ -141,7 +142,7 @@ func (b *Bucket) abortAbandoned(ctx context.Context) {
 	for _, u := range found.Uploads {
 		if ctx.Err() == nil && strings.Contains("/"+u.Key, "/parley-") && !u.Initiated.IsZero() &&
 			time.Since(u.Initiated) > abandonedUploadAge {
-			b.abort(ctx, u.Key, u.UploadID)
+			b.abortUpload(ctx, u.Key, u.UploadID)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func (s store) Size(ctx context.Context, name string) (int64, error) {
 		info, err = c.StatObject(ctx, s.location.bucket, s.location.key(name), minio.StatObjectOptions{})
 		return err
 	})
-	return info.Size, s.wrap("read from", s.confirmMissing(ctx, name, err))
+	return info.Size, s.wrap("read from", s.confirmObjectMissing(ctx, name, err))
 }
 
 // ListTree implements objstore.TreeLister, with one request per thousand objects.

@@ -12,7 +12,7 @@ import (
 // A versioned bucket keeps what is deleted, including erased data. Versioning can't be turned off, only suspended, and
 // the objects that were written before then still leave a version behind when they are deleted.
 
-// versioning is what the responses to deletions have shown about a bucket.
+// versioning is the bucket's versioning state, as inferred from the responses to deletions.
 type versioning struct {
 	mu          sync.Mutex
 	isEnabled   bool

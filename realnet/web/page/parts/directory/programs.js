@@ -161,7 +161,7 @@ export function showHooks(room, manages = true) {
         : manages &&
           el(
             'div.buttons',
-            button('New webhook', () => createHook(room), '.primary'),
+            button('New webhook', () => showNewWebhookDialog(room), '.primary'),
           ),
     ];
   });
@@ -312,7 +312,7 @@ function takeHook({ id, name, roomName, maker, paused }, listed, done) {
 }
 
 /** @param {Room} room */
-function createHook(room) {
+function showNewWebhookDialog(room) {
   const nameField = field(
     'Name',
     'name',

@@ -13,9 +13,9 @@ import (
 	"parley/realnet/serverdir"
 )
 
-// A command with the secret key can find damage that the server can't, or finds it earlier. It tells the server through
-// a file in the data directory, which also works while the server is stopped. The server then reads the backups again
-// and takes a new one, and is unhealthy until it has succeeded.
+// A command that has the secret key can find corruption that the server can't, or find it earlier. The command writes a
+// problem report to the data directory, which also works while the server is stopped. The server then rereads its
+// backups and takes a new one, and reports itself as unhealthy until that has succeeded.
 
 // ProblemReport is the result of a command that has found a server's backups to be unusable.
 type ProblemReport struct {
@@ -29,7 +29,7 @@ type ProblemReport struct {
 
 const complaintFile = "backup-complaint.json"
 
-// ReportProblem passes a complaint about the plan's location to the server in a data directory.
+// ReportProblem tells the server in a data directory that the backups in the plan's location are unusable.
 func ReportProblem(data string, plan Plan, c ProblemReport) error {
 	c.Dir = plan.Dir
 	c.At = time.Now()
@@ -40,8 +40,8 @@ func (c *ProblemReport) problem() string {
 	return fmt.Sprintf("%s failed, so the server is checking its backups and taking a new one: %s", c.Command, c.Reason)
 }
 
-// readComplaint returns the complaint about the current location, or nil.
-func (s *scheduler) readComplaint() *ProblemReport {
+// readProblemReport returns a command's problem report about the current backup location, or nil.
+func (s *scheduler) readProblemReport() *ProblemReport {
 	c := new(ProblemReport)
 	if loadJSON(s.data.Path, complaintFile, c) != nil || c.Dir != s.plan.Dir {
 		return nil
@@ -49,14 +49,14 @@ func (s *scheduler) readComplaint() *ProblemReport {
 	return c
 }
 
-// acceptComplaint makes the current step check everything that a new complaint may concern.
-func (s *scheduler) acceptComplaint() {
-	c := s.readComplaint()
-	if c == nil || c.At.Equal(s.lastComplaintAt) {
+// acceptProblemReport makes the current step recheck everything that a new problem report may concern.
+func (s *scheduler) acceptProblemReport() {
+	c := s.readProblemReport()
+	if c == nil || c.At.Equal(s.lastProblemReportAt) {
 		return
 	}
-	s.complaint = c
-	s.lastComplaintAt = c.At
+	s.problemReport = c
+	s.lastProblemReportAt = c.At
 	s.log.Error(c.problem())
 	s.publishStatus()
 	s.reverifyBackups()
@@ -68,15 +68,15 @@ func (s *scheduler) acceptComplaint() {
 	}
 }
 
-// closeComplaint must be called after a new backup.
-func (s *scheduler) closeComplaint() {
-	if s.complaint == nil || len(s.suspectFiles) > 0 {
+// closeProblemReport deletes the problem report that is being handled. Call it after a new backup has succeeded.
+func (s *scheduler) closeProblemReport() {
+	if s.problemReport == nil || len(s.suspectFiles) > 0 {
 		return
 	}
-	if c := s.readComplaint(); c != nil && c.At.Equal(s.complaint.At) {
+	if c := s.readProblemReport(); c != nil && c.At.Equal(s.problemReport.At) {
 		_ = os.Remove(filepath.Join(s.data.Path, complaintFile)) // otherwise the next start repeats the checks
 	}
-	s.complaint = nil
+	s.problemReport = nil
 }
 
 // IsLocation reports whether a directory or URL is the plan's location.
@@ -92,8 +92,8 @@ func (p Plan) IsLocation(location string) bool {
 
 // LastCopied returns the highest log index that the server knows to be in the plan's location, or 0.
 func (p Plan) LastCopied(data string, home *serverdir.Home) uint64 {
-	if !strings.HasPrefix(p.last, Prefix(home)) {
+	if !strings.HasPrefix(p.lastBackup, Prefix(home)) {
 		return 0
 	}
-	return max(p.lastIndex, backuplog.LastShipped(data, backuplog.ServerOf(Prefix(home))))
+	return max(p.lastBackupIndex, backuplog.LastShipped(data, backuplog.ServerOf(Prefix(home))))
 }

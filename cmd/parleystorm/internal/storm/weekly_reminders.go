@@ -17,30 +17,31 @@ import (
 	"parley/realnet/recording"
 )
 
-const weeklyZone = "Europe/Berlin" // its summer time begins on 28 March 2027, when the clocks go from 2:00 to 3:00
+const weeklyZone = "Europe/Berlin" // summer time begins on 28 March 2027, when 2:00 becomes 3:00
 
-// weeklyReminders are for #general, by their texts.
+// weeklyReminders maps the text of each reminder in #general to its schedule.
 var weeklyReminders = map[string]chat.Repeat{
 	"sunday": {Zone: weeklyZone, Minute: 2*60 + 30, Days: 1 << time.Sunday},
 	"monday": {Zone: weeklyZone, Minute: 9 * 60, Days: 1 << time.Monday},
 }
 
-// occurrences are when they must come. A fault begins just before, and ends when the cluster stops.
-var occurrences = []struct {
+// expectedReminders lists when each reminder must be delivered. Its fault, if any, begins just before that time and
+// ends when the cluster stops.
+var expectedReminders = []struct {
 	text, local string
-	fault       func(c *machines, leader *server, at time.Time) error
+	fault       func(c *virtualCluster, leader *server, at time.Time) error
 }{
 	{"sunday", "2027-03-21 02:30 +0100", nil},
-	{"monday", "2027-03-22 09:00 +0100", func(c *machines, leader *server, _ time.Time) error {
+	{"monday", "2027-03-22 09:00 +0100", func(c *virtualCluster, leader *server, _ time.Time) error {
 		c.logStep("  the clock of %v, the leader, is an hour ahead", leader)
-		c.byServer[leader].clockSkew.Store(time.Hour.Milliseconds())
+		c.machineByServer[leader].clockSkewMs.Store(time.Hour.Milliseconds())
 		return nil
 	}},
 	{"sunday", "2027-03-28 03:00 +0200", nil}, // that day has no 2:30
-	{"monday", "2027-03-29 09:00 +0200", func(c *machines, leader *server, at time.Time) error {
-		time.Sleep(time.Until(at) + time.Millisecond) // it has just asked for the others' clocks
+	{"monday", "2027-03-29 09:00 +0200", func(c *virtualCluster, leader *server, at time.Time) error {
+		time.Sleep(time.Until(at) + time.Millisecond) // the leader has just asked for its peers' clocks
 		c.logStep("  %v, the leader, is killed", leader)
-		return c.end(syscall.SIGKILL, leader)
+		return c.signalAndWait(syscall.SIGKILL, leader)
 	}},
 	{"sunday", "2027-04-04 02:30 +0200", nil},
 	{"monday", "2027-04-05 09:00 +0200", nil},
@@ -48,8 +49,8 @@ var occurrences = []struct {
 
 const (
 	localLayout = "2006-01-02 15:04 -0700"
-	// awakeFor is how long the cluster runs before an occurrence, and after it. An idle hour would cost a minute of
-	// processor time.
+	// awakeFor is how long the cluster runs before and after each reminder. It is short, because an idle hour would
+	// cost a minute of CPU time.
 	awakeFor = 15 * time.Second
 	// startsWithin is enough for a stopped cluster to elect a leader.
 	startsWithin = 10 * time.Second
@@ -59,18 +60,18 @@ const (
 // stopped.
 func WeeklyReminderPlan() Plan {
 	return Plan{linkDelay: time.Millisecond, syncTime: time.Millisecond, purgeAfter: 30 * time.Second,
-		script: (*machines).remindWeekly, begins: time.Date(2027, 3, 20, 12, 0, 0, 0, time.UTC),
-		scriptLasts: 17 * 24 * time.Hour}
+		script: (*virtualCluster).runWeeklyReminderScript, startTime: time.Date(2027, 3, 20, 12, 0, 0, 0, time.UTC),
+		scriptDuration: 17 * 24 * time.Hour}
 }
 
-func (c *machines) remindWeekly() error {
-	c.Patience = backWithin
-	c.poll = 250 * time.Millisecond
+func (c *virtualCluster) runWeeklyReminderScript() error {
+	c.Patience = recoverWithin
+	c.pollInterval = 250 * time.Millisecond
 	zone, err := tzdb.Load(weeklyZone)
 	if err != nil {
 		return notRunError{err}
 	}
-	if err := c.bootstrap(initOpen); err != nil {
+	if err := c.bootstrap(openInitArgs); err != nil {
 		return err
 	}
 	file, err := os.Create(filepath.Join(c.dir, HistoryName))
@@ -78,25 +79,25 @@ func (c *machines) remindWeekly() error {
 		return notRunError{err}
 	}
 	recorder := recording.New(file, lin.LoginExclusive, "")
-	defer recorder.Close() // the judge refuses a history that is not whole
+	defer recorder.Close() // the linearizability checker rejects an incomplete history
 	recorder.Phase(lin.PhaseWhole)
 	c.team = newTeam(c.ctx, nil, c.fail)
 	c.team.record = recorder.Observe
-	c.team.configureClient = c.equip
-	if err := c.visit("bob", func(p *person) { p.setWeeklyReminders(zone) }); err != nil {
+	c.team.configureClient = c.configureVirtualClient
+	if err := c.runAsNewUser("bob", func(p *person) { p.setWeeklyReminders(zone) }); err != nil {
 		return err
 	}
-	for _, o := range occurrences {
-		at, _ := time.Parse(localLayout, o.local) // checkOccurrences would notice
-		if err := c.wakeAround(at, o.fault); err != nil {
+	for _, o := range expectedReminders {
+		at, _ := time.Parse(localLayout, o.local) // an invalid time fails the final check
+		if err := c.runClusterAround(at, o.fault); err != nil {
 			return err
 		}
 	}
-	return c.visit("cat", func(p *person) { c.checkOccurrences(p, zone) })
+	return c.runAsNewUser("cat", func(p *person) { c.checkWeeklyReminders(p, zone) })
 }
 
-// visit has a new person do something, and leave.
-func (c *machines) visit(name string, do func(*person)) error {
+// runAsNewUser signs up a new user, calls do and closes the user's client.
+func (c *virtualCluster) runAsNewUser(name string, do func(*person)) error {
 	keys, err := realnet.ReadKeys(c.servers[0].dir)
 	if err != nil {
 		return err
@@ -105,7 +106,7 @@ func (c *machines) visit(name string, do func(*person)) error {
 	if err != nil {
 		return err
 	}
-	defer p.client.Close() // it has no outbox file to fail on
+	defer p.client.Close() // can't fail without an outbox file
 	p.signUp()
 	do(p)
 	return c.check()
@@ -124,14 +125,14 @@ func (p *person) setWeeklyReminders(zone *time.Location) {
 	}
 }
 
-// wakeAround stops the cluster until shortly before a time, and lets it run until shortly after.
-func (c *machines) wakeAround(at time.Time, fault func(*machines, *server, time.Time) error) error {
+// runClusterAround stops the cluster until shortly before a time, and lets it run until shortly after.
+func (c *virtualCluster) runClusterAround(at time.Time, fault func(*virtualCluster, *server, time.Time) error) error {
 	restart, err := c.stopServers(syscall.SIGTERM, c.servers...)
 	if err != nil {
 		return err
 	}
-	for _, m := range c.byServer {
-		m.clockSkew.Store(0)
+	for _, m := range c.machineByServer {
+		m.clockSkewMs.Store(0)
 	}
 	c.watchdog.Sleep(time.Until(at) - awakeFor - startsWithin)
 	if err := restart(); err != nil {
@@ -149,15 +150,15 @@ func (c *machines) wakeAround(at time.Time, fault func(*machines, *server, time.
 	return c.pause(time.Until(at) + awakeFor)
 }
 
-// checkOccurrences demands one message for each, with a date in its minute.
-func (c *machines) checkOccurrences(p *person, zone *time.Location) {
+// checkWeeklyReminders requires exactly one message for each expected reminder, dated in the expected minute.
+func (c *virtualCluster) checkWeeklyReminders(p *person, zone *time.Location) {
 	var got, want []string
-	for m := range p.generalAfter(0) {
+	for m := range p.generalMessagesAfter(0) {
 		date := time.UnixMilli(m.Date).In(zone)
 		got = append(got, fmt.Sprintf("%s at %s", m.Body, date.Format(localLayout)))
 		c.printStat("reminder", "%s  %s", date.Format("Mon 2 Jan 15:04:05.000 MST"), m.Body)
 	}
-	for _, o := range occurrences {
+	for _, o := range expectedReminders {
 		want = append(want, fmt.Sprintf("Reminder: %s at %s", o.text, o.local))
 	}
 	if !slices.Equal(got, want) {

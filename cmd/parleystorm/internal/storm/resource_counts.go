@@ -13,16 +13,17 @@ import (
 	"testing/synctest"
 )
 
-// The resources that neither a goroutine profile nor the status shows. Both counts include whatever they find, so a new
-// table or file is covered until somebody lists it as an exception.
+// This file counts the server resources that neither a goroutine profile nor the status shows: table entries in memory
+// and files on disk. It counts everything that it finds, so the leak check covers a new table or file unless that is
+// listed as an exception.
 
-// memoryHoldings counts the entries of the maps and channels that a realnet.Server can reach, and reads its gauges.
+// memoryResources counts the entries of the maps and channels that a realnet.Server can reach, and reads its gauges.
 // That includes the semaphores for uploads and downloads.
-func (m *machine) memoryHoldings() holdings {
+func (m *machine) memoryResources() resourceCounts {
 	synctest.Wait() // no goroutine of the server runs until this one blocks
-	c := census{held: holdings{}, visited: map[visit]bool{}}
-	c.walk(reflect.ValueOf(m.life.Load().server.Load()), "")
-	return c.held
+	c := memoryCensus{counts: resourceCounts{}, visited: map[visitedPointer]bool{}}
+	c.walk(reflect.ValueOf(m.currentProcess.Load().server.Load()), "")
+	return c.counts
 }
 
 // uncounted lists the types and fields that may grow with use, with everything that they refer to.
@@ -33,28 +34,28 @@ var uncounted = strings.Fields(
 		"News warnings Watch Server.rollbacks Worker.logCounts", // what was logged
 )
 
-// gauges lists the numbers that count something in use.
+// gauges lists the integer fields that count resources in use.
 var gauges = strings.Fields(`
 	Server.joining Service.pendingUploadBytes guests.connsInGracePeriod ConnLimiter.total Index.numWaiters
 	Store.pendingRemovalCount peer.linked peer.detoured sender.queued diskState.runningJobs gate.inside
 	DiskMonitor.overdueOps Worker.pendingSignIns
 `)
 
-type census struct {
-	held    holdings
-	visited map[visit]bool
+type memoryCensus struct {
+	counts  resourceCounts
+	visited map[visitedPointer]bool
 }
 
-type visit struct {
-	address uintptr
-	of      reflect.Type
+type visitedPointer struct {
+	address     uintptr
+	pointerType reflect.Type
 }
 
 // walk visits the value of a field, which is named Type.field.
-func (c *census) walk(v reflect.Value, field string) {
+func (c *memoryCensus) walk(v reflect.Value, field string) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		if at := (visit{v.Pointer(), v.Type()}); !c.visited[at] {
+		if at := (visitedPointer{v.Pointer(), v.Type()}); !c.visited[at] {
 			c.visited[at] = true
 			c.walk(v.Elem(), field)
 		}
@@ -63,22 +64,22 @@ func (c *census) walk(v reflect.Value, field string) {
 	case reflect.Struct:
 		c.walkStruct(v, field)
 	case reflect.Map:
-		c.held["entries in "+field] += int64(v.Len())
+		c.counts["entries in "+field] += int64(v.Len())
 		for _, value := range v.Seq2() {
 			c.walk(value, field)
 		}
 	case reflect.Chan:
-		if v.Cap() > 1 { // the others are signals
-			c.held["entries in "+field] += int64(v.Len())
+		if v.Cap() > 1 { // smaller channels are only signals
+			c.counts["entries in "+field] += int64(v.Len())
 		}
 	case reflect.Int, reflect.Int32, reflect.Int64:
 		if slices.Contains(gauges, field) {
-			c.held["counted in "+field] += max(v.Int(), -v.Int())
+			c.counts["counted in "+field] += max(v.Int(), -v.Int())
 		}
 	}
 }
 
-func (c *census) walkStruct(v reflect.Value, field string) {
+func (c *memoryCensus) walkStruct(v reflect.Value, field string) {
 	t := v.Type()
 	name, _, _ := strings.Cut(t.Name(), "[")
 	switch {
@@ -99,25 +100,26 @@ func (c *census) walkStruct(v reflect.Value, field string) {
 var (
 	attachmentPath = regexp.MustCompile(`^files/[0-9a-f]{2}/[0-9]+-[0-9a-f]+$`)
 	previewPath    = regexp.MustCompile(`^files/previews/(.*)\.\w+$`)
-	// lastingPath matches small files with fixed names, which cannot pile up, and what a server keeps for its operator.
+	// lastingPath matches the files that are not leaks: small files with fixed names, which can't accumulate, and data
+	// that a server keeps for its operator.
 	lastingPath = regexp.MustCompile(
 		`^(files/)?[a-zA-Z][a-zA-Z._-]*$|^store/node\.db-shm$|^store/before-repair/|^before-recover-`)
 )
 
-// addDiskHoldings counts the files in a server's directory, such as drafts, staged snapshots and attachments that the
+// addDiskResources counts the files in a server's directory, such as drafts, staged snapshots and attachments that the
 // cluster no longer knows.
-func (c *machines) addDiskHoldings(v *server, held holdings) error {
+func (c *virtualCluster) addDiskResources(v *server, held resourceCounts) error {
 	status, err := c.statusOf(v)
 	if err != nil {
 		return err
 	}
-	held["open files"] = int64(c.byServer[v].disk.OpenFiles())
+	held["open files"] = int64(c.machineByServer[v].disk.OpenFiles())
 	held["attachments that the cluster doesn't know"] = -status.GetFiles().GetAll().GetFiles()
 	held["missing ballast files"] = 1
-	held["extra uploaded segments in the spool"] = -1 // the last one shows where to resume
-	held["extra files of receipts in the spool"] = -1 // one describes the segments that are still retained
+	held["extra uploaded segments in the spool"] = -1 // the server keeps the last one, to resume from
+	held["extra files of receipts in the spool"] = -1 // one file covers the retained segments
 	synctest.Wait()
-	if err := c.showStore(v); err != nil {
+	if err := c.exposeStore(v); err != nil {
 		return notRunError{err}
 	}
 	dir := os.DirFS(v.dir)

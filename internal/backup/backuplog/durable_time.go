@@ -11,19 +11,20 @@ import (
 	"parley/internal/sys/disk"
 )
 
-// unsealedPrefix names the stamp that exists while a server has changes that are not in a segment yet.
+// unsealedPrefix starts the name of the timestamp file that exists while a server has changes that are not in a segment
+// yet.
 const unsealedPrefix = "unsealed-since-"
 
-// durableTime is a time that survives a crash, as the name of an empty file. Errors are ignored, because a lost stamp only
-// makes the lag start again at zero.
+// durableTime is a timestamp that survives a crash, because it is stored as the name of an empty file. Errors are
+// ignored, because losing it only resets the reported lag to zero.
 type durableTime struct {
 	disk        disk.Disk
 	dir, prefix string
 	at          time.Time // zero if there is no file
 }
 
-// loadStamp reads a stamp. A crash can leave two files, of which it keeps the later one.
-func loadStamp(d disk.Disk, dir, prefix string) durableTime {
+// loadDurableTime reads a timestamp from the disk. If a crash has left two files, it keeps the later one.
+func loadDurableTime(d disk.Disk, dir, prefix string) durableTime {
 	s := durableTime{disk: d, dir: dir, prefix: prefix}
 	names, _ := d.Names(dir)
 	slices.Sort(names)

@@ -20,11 +20,11 @@ type FolderSummary struct {
 type SubfolderSummary struct {
 	Subfolder
 	Lowest  uint64 // the lowest log index at which an object can be pruned
-	markers []marker
+	markers []abandonmentMarker
 }
 
-// Span is a sequence of connected segments in one subfolder. Spans are the edges of a graph whose nodes are links, so
-// a span ends wherever another one could connect.
+// Span is a sequence of connected segments in one subfolder. Spans form a graph of the server's histories, so a span
+// ends at every log entry where another span could start.
 type Span struct {
 	Subfolder   Subfolder
 	From, To    Link
@@ -43,15 +43,15 @@ func Servers(ctx context.Context, p objstore.Store) (servers []ServerID, err err
 	return servers, err
 }
 
-// SummarizeFolder lists a server's folder, one subfolder at a time. It ignores the segments that the head's series uploads
-// meanwhile, of which a listing could miss some.
+// SummarizeFolder lists a server's folder, one subfolder at a time. It ignores segments of the current series that are
+// newer than head, because a listing could miss some of those while they are being uploaded.
 func SummarizeFolder(ctx context.Context, p objstore.Store, server ServerID, head Head) (*FolderSummary, error) {
-	return takeSurvey(ctx, p, server, head, func(r Subfolder) (subfolderListing, error) {
+	return summarizeWithLister(ctx, p, server, head, func(r Subfolder) (subfolderListing, error) {
 		return listSubfolder(ctx, p, server, r)
 	})
 }
 
-func takeSurvey(
+func summarizeWithLister(
 	ctx context.Context, p objstore.Store, server ServerID, head Head, list func(Subfolder) (subfolderListing, error),
 ) (*FolderSummary, error) {
 	subfolders, err := listSubfolders(ctx, p, server)
@@ -85,12 +85,12 @@ func (s *FolderSummary) add(r Subfolder, l subfolderListing, joints map[uint64]b
 		summary.Lowest = 0
 	}
 	s.Subfolders = append(s.Subfolders, summary)
-	// A subfolder forks if a snapshot of the server's memory is resumed.
+	// The history in a subfolder can fork, for example if a virtual machine is resumed from a memory snapshot.
 	successors := map[Link]int{}
 	for _, n := range l.segments {
 		successors[n.From]++
 	}
-	abandoned := l.abandoned()
+	abandoned := l.abandonedSegments()
 	var last *Span
 	for _, n := range l.segments {
 		isAbandoned := abandoned[n.segmentName]
@@ -104,8 +104,8 @@ func (s *FolderSummary) add(r Subfolder, l subfolderListing, joints map[uint64]b
 	}
 }
 
-// tips returns the spans that no other one continues.
-func (s *FolderSummary) tips() []Span {
+// terminalSpans returns the spans that no other one continues.
+func (s *FolderSummary) terminalSpans() []Span {
 	isContinued := map[Link]bool{}
 	for _, st := range s.Spans {
 		isContinued[st.From] = true
@@ -113,8 +113,8 @@ func (s *FolderSummary) tips() []Span {
 	return slices.DeleteFunc(slices.Clone(s.Spans), func(st Span) bool { return isContinued[st.To] })
 }
 
-// ancestors returns the spans that lead to end, last first, and the lowest log index that they connect to it.
-func (s *FolderSummary) ancestors(end Link) (found []Span, start uint64) {
+// spansLeadingTo returns the spans that lead to end, last first, and the lowest log index that they connect to it.
+func (s *FolderSummary) spansLeadingTo(end Link) (found []Span, start uint64) {
 	byEnd := slices.SortedStableFunc(slices.Values(s.Spans), func(a, b Span) int {
 		return cmp.Or(cmp.Compare(b.To.Index, a.To.Index), cmp.Compare(a.From.Index, b.From.Index))
 	})
@@ -146,12 +146,12 @@ type subfolderListing struct {
 	segments    []listedSegment // in log order
 	attachments []attachmentName
 	objects     []listedObject // segments, attachments and their unfinished copies, in log order
-	markers     []marker
+	markers     []abandonmentMarker
 	entries     []objstore.Entry // of the segments and attachments
 }
 
-// abandoned returns the segments that the markers cover.
-func (l subfolderListing) abandoned() map[segmentName]bool {
+// abandonedSegments returns the segments that the markers cover.
+func (l subfolderListing) abandonedSegments() map[segmentName]bool {
 	covered := map[segmentName]bool{}
 	for _, m := range l.markers {
 		isReached := map[Link]bool{m.To: true}
@@ -172,7 +172,7 @@ type listedSegment struct {
 
 type listedObject struct {
 	name  string
-	index uint64 // a full backup at this log index makes the object unnecessary for later points
+	index uint64 // a full backup at this log index supersedes the object
 }
 
 func listSubfolder(ctx context.Context, p objstore.Store, server ServerID, r Subfolder) (l subfolderListing, err error) {
@@ -194,7 +194,7 @@ func listSubfolder(ctx context.Context, p objstore.Store, server ServerID, r Sub
 				l.attachments = append(l.attachments, n)
 				l.entries = append(l.entries, e)
 			}
-		} else if m, ok := parseMarker(e.Name); ok {
+		} else if m, ok := parseAbandonmentMarker(e.Name); ok {
 			l.markers = append(l.markers, m)
 		}
 	}

@@ -23,42 +23,43 @@ const (
 	pinnedName        = "pinned"
 )
 
-// signUpPinned creates the account of those browsers. It is a guest, so the recorded history doesn't contain it.
-func (c *machines) signUpPinned() error {
+// signUpPinnedBrowserUser creates the account for the browsers that are pinned to one server. It is a guest, so the
+// recorded history doesn't contain it.
+func (c *virtualCluster) signUpPinnedBrowserUser() error {
 	guest, err := c.newGuest(c.members()[0], pinnedName)
 	if err != nil {
 		return err
 	}
-	guest.exit()
-	return c.visitServers() // so that the first fault meets cached connections
+	guest.shutDown()
+	return c.useEachServer() // fills the servers' connection caches before the first fault
 }
 
-func (c *machines) leadAndVisit(victim *server) error {
-	if !victim.leaving && len(c.members()) > 1 {
+func (c *virtualCluster) makeLeaderAndUseAllServers(victim *server) error {
+	if !victim.isRemoved && len(c.members()) > 1 {
 		if _, err := c.operate(victim, "", "lead", victim.String()); err != nil {
 			return err
 		}
 	}
-	return c.visitServers()
+	return c.useEachServer()
 }
 
-func (c *machines) visitServers() error {
+func (c *virtualCluster) useEachServer() error {
 	return c.awaitCall("a browser to use each server", func() {
 		for _, v := range c.members() {
-			c.visitServer(c.byServer[v])
+			c.useServer(c.machineByServer[v])
 		}
 	})
 }
 
-// visitServer signs in, searches, uploads a file, downloads it and deletes it.
-func (c *machines) visitServer(m *machine) {
+// useServer signs in, searches, uploads a file, downloads it and deletes it.
+func (c *virtualCluster) useServer(m *machine) {
 	own := newTeam(c.team.ctx, nil, func(err error) {
 		c.fail(checkError{everyServerServes, fmt.Errorf("a browser that reaches only %v: %w", m.server, err)})
 	})
 	defer own.close()
 	own.availability.setBound(answerWithin, "")
-	c.visits++
-	p := &person{team: own, name: pinnedName, random: rand.New(rand.NewPCG(c.Seed, 'v'<<32+c.visits))}
+	c.pinnedBrowserCount++
+	p := &person{team: own, name: pinnedName, random: rand.New(rand.NewPCG(c.Seed, 'v'<<32+c.pinnedBrowserCount))}
 	browser := c.newPinnedBrowser(own.ctx, m)
 	p.page = browser
 	if err := browser.SignIn(chat.Login{Name: pinnedName, Takeover: true}); err != nil {
@@ -69,12 +70,12 @@ func (c *machines) visitServer(m *machine) {
 	if !p.ask(replica.Search{Words: pinnedName}) {
 		p.failf("a search is rejected")
 	}
-	if f := p.uploadOf(100); f != nil && (!p.download(f) || !p.do(chat.DropFile{File: f.ID})) {
+	if f := p.uploadOfSize(100); f != nil && (!p.download(f) || !p.do(chat.DropFile{File: f.ID})) {
 		p.failf("file %d cannot be downloaded and deleted", f.ID)
 	}
 }
 
-func (c *machines) newPinnedBrowser(ctx context.Context, m *machine) *webclient.Page {
+func (c *virtualCluster) newPinnedBrowser(ctx context.Context, m *machine) *webclient.Page {
 	transport := c.transport(pinnedName)
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address != domain+webPort && address != m.Name+webPort {

@@ -60,8 +60,8 @@ func (g *restoreGate) leave() {
 	g.inFlight--
 }
 
-// passGate blocks until the user may submit a command. Call leave when the command has an outcome.
-func (p *person) passGate(command chat.Command) (leave func()) {
+// waitForRestoreGate blocks until the user may submit a command. Call leave when the command has an outcome.
+func (p *person) waitForRestoreGate(command chat.Command) (leave func()) {
 	if _, isMessage := command.(chat.Send); isMessage || command == nil {
 		return func() {}
 	}

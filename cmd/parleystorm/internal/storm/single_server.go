@@ -9,7 +9,7 @@ import (
 
 // Some seeds run a single server. In a larger cluster, repair from a peer hides whatever one server loses.
 
-// singleServer selects those runs in -faults.
+// singleServer is the name that selects single-server runs in -faults.
 const singleServer = "single-server"
 
 // needsPeers lists the faults that a single server cannot survive, that cannot affect it, or that would leave an offline
@@ -17,21 +17,22 @@ const singleServer = "single-server"
 var needsPeers = strings.Fields(`cut-peers cut-link damage replace-dead replace-running restart-all rollout condemn rot
 	new-port shrink`)
 
-// isSingle chooses one seed in seven, or every seed if -faults names singleServer.
-func isSingle(seed uint64, kinds []kind) bool {
+// isSingleServerSeed reports whether a seed runs a single server. One seed in seven does, or every seed if -faults names
+// singleServer.
+func isSingleServerSeed(seed uint64, kinds []faultKind) bool {
 	k, selected := findKind(kinds, singleServer)
-	return selected && (k.named || seed%7 == 2)
+	return selected && (k.isNamedInFlag || seed%7 == 2)
 }
 
-// fitToSingle removes the second faults, which need another server. It also adds a power cut if the plan has none,
-// because only a single server reveals every missing sync.
-func (p *Plan) fitToSingle(random *rand.Rand, kinds []kind) {
+// adaptToSingleServer removes the second faults, which need another server. It also adds a power cut if the plan has
+// none, because only a single server reveals every missing sync.
+func (p *Plan) adaptToSingleServer(random *rand.Rand, kinds []faultKind) {
 	power, selected := findKind(kinds, "power")
-	if selected && !p.has(power.name) {
+	if selected && !p.hasKind(power.name) {
 		p.rounds = append(p.rounds, drawRound(random, power))
 	}
 	for i := range p.rounds {
 		p.rounds[i].secondFault = false
-		p.rounds[i].overlap = nil
+		p.rounds[i].overlappingFault = nil
 	}
 }

@@ -24,13 +24,13 @@ import (
 	"parley/realnet/client"
 )
 
-// Two more people chat in a browser. Their commands, reads and files go through a webclient.Page, and everything else is as
-// for the others: the operations, the history, the promise, and the reading at the end.
+// Two additional users chat in an emulated browser. Their commands, reads and files go through a webclient.Page. They
+// have the same operations, recorded history, latency bounds and final read as the other users.
 
-// pagePush counts the events that pages get.
+// pagePush is the name under which the browsers' feed events are counted.
 const pagePush = "page-push"
 
-// pageNames are those of the visible page and of the hidden one.
+// pageNames are the users of the visible browser tab and of the hidden one.
 var pageNames = []string{"pam", "pete"}
 
 const (
@@ -38,22 +38,23 @@ const (
 	maxFetchThinking = 200 * time.Millisecond
 )
 
-// pageWorkload goes over the socket. It has no bursts, because a page has one command under way at a time.
-var pageWorkload = forPages(slices.Concat(
+// pageWorkload has the operations that a browser sends over its WebSocket. It has no bursts, because the web app has
+// only one command in flight at a time.
+var pageWorkload = withPagePrefix(slices.Concat(
 	operationsNamed(slices.Concat(chatWorkload(), erasingWorkload), `direct room long edit unsend mark-read history unread
 		members search join reply react pin thread without-replies group choice unsend-secret`),
 	[]operation{
-		{"to-page", 20, func(p *person) bool { return p.send(pageNames[p.random.IntN(len(pageNames))], p.text()) }},
+		{"to-page", 20, func(p *person) bool { return p.send(pageNames[p.random.IntN(len(pageNames))], p.uniqueText()) }},
 		{"open", 8, (*person).openConversation},
 	},
 ))
 
-// fetchWorkload goes over HTTP, beside the chat.
-var fetchWorkload = forPages(slices.Concat(
+// fetchWorkload has the operations that a browser sends over HTTP, concurrently with pageWorkload.
+var fetchWorkload = withPagePrefix(slices.Concat(
 	operationsNamed(fileWorkload, "share download take-back"),
 	[]operation{
 		{"picture", 4, (*person).previewPicture},
-		{"highlight", 4, (*person).highlight},
+		{"highlight", 4, (*person).checkSearchHighlighting},
 		{"load", 3, (*person).loadPage},
 		{"cancel", 3, (*person).cancelTransfer},
 	},
@@ -66,31 +67,31 @@ func operationsNamed(all []operation, names string) (chosen []operation) {
 	return chosen
 }
 
-// forPages has operations counted apart from those of the Go client.
-func forPages(list []operation) []operation {
+// withPagePrefix prefixes the operations' names, so that they are counted separately from those of the Go client.
+func withPagePrefix(list []operation) []operation {
 	for i := range list {
 		list[i].name = "page-" + list[i].name
 	}
 	return list
 }
 
-// pages is the company of both. They finish with the people, because a feed can be drained only when nobody writes. So
-// the team owns their goroutines, and waits for them.
-type pages struct{ users []*pageUser }
+// browserUsers is the client group of the two browser users. They finish together with the other users, because a feed
+// can be drained only when nobody writes. The team therefore owns their goroutines and waits for them.
+type browserUsers struct{ users []*browserUser }
 
-// pageUser is a person with a page.
-type pageUser struct {
+// browserUser is a user who chats in an emulated browser.
+type browserUser struct {
 	*person
-	fetched atomic.Int64 // operations of fetchWorkload that have succeeded
+	fetchCount atomic.Int64 // operations of fetchWorkload that have succeeded
 }
 
-func (*pages) finish() error { return nil }
-func (*pages) close()        {}
+func (*browserUsers) finish() error { return nil }
+func (*browserUsers) close()        {}
 
-func (all *pages) join(c *machines) error {
+func (all *browserUsers) join(c *virtualCluster) error {
 	t := c.team
 	for i, name := range pageNames {
-		u := &pageUser{person: &person{team: t, name: name, random: rand.New(rand.NewPCG(c.Seed, uint64(100+i)))}}
+		u := &browserUser{person: &person{team: t, name: name, random: rand.New(rand.NewPCG(c.Seed, uint64(100+i)))}}
 		browser, err := u.signIn(c, i == 0)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -100,13 +101,13 @@ func (all *pages) join(c *machines) error {
 		t.pageUsers = append(t.pageUsers, u.person)
 		t.writers.Add(2)
 		t.done.Go(func() { u.failf("%w", browser.Run()) })
-		t.done.Go(u.live)
+		t.done.Go(u.runWorkloads)
 	}
 	return c.await("progress of the pages before any fault", all.progress())
 }
 
-// signIn makes the account. The hidden page is a second browser, which takes it over.
-func (u *pageUser) signIn(c *machines, visible bool) (*webclient.Page, error) {
+// signIn creates the account and returns its browser. For the hidden tab, a second browser then takes over the account.
+func (u *browserUser) signIn(c *virtualCluster, visible bool) (*webclient.Page, error) {
 	first := u.newBrowser(c, 1, visible)
 	if err := first.SignIn(chat.Signup{Name: u.name}); err != nil || visible {
 		return first, err
@@ -115,10 +116,10 @@ func (u *pageUser) signIn(c *machines, visible bool) (*webclient.Page, error) {
 	return second, second.SignIn(chat.Login{Name: u.name, Takeover: true})
 }
 
-func (u *pageUser) newBrowser(c *machines, number int, visible bool) *webclient.Page {
+func (u *browserUser) newBrowser(c *virtualCluster, number int, visible bool) *webclient.Page {
 	cfg := webclient.Config{URL: "https://" + domain, Transport: c.transport(u.name), Visible: visible,
 		Seed: u.random.Uint64()}
-	cfg.Transport.TLSHandshakeTimeout = 30 * time.Second // as in Chromium. A handshake outlives its request
+	cfg.Transport.TLSHandshakeTimeout = 30 * time.Second // as in Chromium; a handshake outlives its request
 	copy(cfg.Alias[:], fmt.Sprint(u.name, number))
 	record := c.ledger.observer(u.name, u.record)
 	cfg.Record = func(o client.Observation) {
@@ -129,13 +130,13 @@ func (u *pageUser) newBrowser(c *machines, number int, visible bool) *webclient.
 		}
 	}
 	cfg.Suspend = func() {
-		for u.availability.exempts(u.name) && u.think(10*time.Millisecond) { // its browser is stuck, like its machine
+		for u.availability.exempts(u.name) && u.think(10*time.Millisecond) { // hang while its machine does
 		}
 	}
 	return webclient.New(u.ctx, cfg)
 }
 
-func (all *pages) progress() func() error {
+func (all *browserUsers) progress() func() error {
 	var checks []func() error
 	for _, u := range all.users {
 		checks = append(checks, u.progress())
@@ -150,45 +151,45 @@ func (all *pages) progress() func() error {
 	}
 }
 
-func (u *pageUser) progress() func() error {
-	acked := u.acked.Load()
+func (u *browserUser) progress() func() error {
+	acked := u.ackedCommands.Load()
 	event := u.lastEvent.Load()
-	fetched := u.fetched.Load()
+	fetched := u.fetchCount.Load()
 	return func() error {
 		switch {
 		case u.availability.exempts(u.name):
-		case u.acked.Load() < acked+3:
+		case u.ackedCommands.Load() < acked+3:
 			return fmt.Errorf("the page of %s gets no answers", u.name)
 		case u.lastEvent.Load() < event+3:
 			return fmt.Errorf("the feed of the page of %s stands at event %d", u.name, u.lastEvent.Load())
-		case u.fetched.Load() == fetched:
+		case u.fetchCount.Load() == fetched:
 			return fmt.Errorf("the page of %s gets no answers over HTTP", u.name)
 		}
 		return nil
 	}
 }
 
-func (u *pageUser) live() {
+func (u *browserUser) runWorkloads() {
 	twin := &person{team: u.team, name: u.name, page: u.page,
 		random: rand.New(rand.NewPCG(u.random.Uint64(), 0)), textCount: 1e8}
 	u.done.Go(func() {
 		defer u.writers.Add(-1)
-		twin.work(u.countingFetches(), maxFetchThinking)
+		twin.work(u.countedFetchWorkload(), maxFetchThinking)
 	})
 	u.work(pageWorkload, maxPageThinking)
 	u.stopWriting()
 	u.readEverything()
-	for !u.isDrained() && u.sleep(500*time.Millisecond) { // a page acknowledges the messages of rooms late
+	for !u.isDrained() && u.sleep(500*time.Millisecond) { // the web app delays its acknowledgements
 	}
 	u.finished.Store(true)
 }
 
-func (u *pageUser) countingFetches() (list []operation) {
+func (u *browserUser) countedFetchWorkload() (list []operation) {
 	for _, op := range fetchWorkload {
 		list = append(list, operation{op.name, op.weight, func(p *person) bool {
 			succeeded := op.do(p)
 			if succeeded {
-				u.fetched.Add(1)
+				u.fetchCount.Add(1)
 			}
 			return succeeded
 		}})
@@ -196,12 +197,12 @@ func (u *pageUser) countingFetches() (list []operation) {
 	return list
 }
 
-func (u *pageUser) isDrained() bool {
+func (u *browserUser) isDrained() bool {
 	me := u.request(client.Request{Query: replica.Whoami{}}).Identity
 	return me != nil && me.Queued == 0
 }
 
-// browser returns the page of a person who has one.
+// browser returns the user's emulated browser. It panics for a user of the Go client.
 func (p *person) browser() *webclient.Page { return p.page.(*webclient.Page) }
 
 // openConversation reads the newest messages, and puts them on the screen.
@@ -216,7 +217,8 @@ func (p *person) openConversation() bool {
 	return true
 }
 
-// fetch repeats a request until a server decides it, and demands a status. false: the storm is over.
+// fetch retries an HTTP request until a server gives a definite response, which must have the given status. ok is false
+// if the test has failed or ended.
 func (p *person) fetch(r webclient.Request, status int) (a webclient.Answer, ok bool) {
 	err := p.retryTransfer(func() (err error) {
 		a, err = p.browser().Fetch(p.ctx, r)
@@ -229,7 +231,7 @@ func (p *person) fetch(r webclient.Request, status int) (a webclient.Answer, ok 
 	return a, true
 }
 
-// wantJSON posts to a route that needs no state, and compares its answer.
+// wantJSON posts to a stateless API route, and compares the response with want.
 func (p *person) wantJSON(path string, body map[string]any, want string) bool {
 	text, _ := json.Marshal(body) // strings and numbers cannot fail
 	a, ok := p.fetch(webclient.Request{Method: http.MethodPost, Path: path, Body: text}, http.StatusOK)
@@ -239,19 +241,20 @@ func (p *person) wantJSON(path string, body map[string]any, want string) bool {
 	return ok
 }
 
-// highlight asks what the page asks around a search.
-func (p *person) highlight() bool {
-	word := p.text()
+// checkSearchHighlighting calls the routes with which the web app parses search filters and highlights matches, and
+// checks the responses.
+func (p *person) checkSearchHighlighting() bool {
+	word := p.uniqueText()
 	const dayMs = 24 * 3600 * 1000
 	filters := fmt.Sprintf(`{"search":{"from":%q,"in":"#general","since":0,"until":%d,"words":%q}}`,
 		p.name, dayMs, word)
-	matches := fmt.Sprintf(`{"matches":[[[3,%d]],[]]}`, 3+len(word)) // the emoji has two units of UTF-16
+	matches := fmt.Sprintf(`{"matches":[[[3,%d]],[]]}`, 3+len(word)) // the emoji is two UTF-16 code units
 	return p.wantJSON("/api/filters",
 		map[string]any{"words": word + " from:me in:#general before:today", "now": dayMs + 1}, filters) &&
 		p.wantJSON("/api/matches", map[string]any{"words": word, "texts": []string{"👍 " + word, "none"}}, matches)
 }
 
-// previewPicture uploads a PNG, and gets it back whole, in part, and as a preview. Then it drops the file.
+// previewPicture uploads a PNG, downloads it whole, as a range and as a preview, and then deletes it.
 func (p *person) previewPicture() bool {
 	const longestPreview = 800
 	scale := 1 + p.random.IntN(2)
@@ -259,7 +262,7 @@ func (p *person) previewPicture() bool {
 	picture := image.NewGray(image.Rectangle{Max: preview.Mul(scale)})
 	copy(picture.Pix, contentOf(p.random.Uint64(), int64(len(picture.Pix))))
 	var content bytes.Buffer
-	_ = png.Encode(&content, picture) // a Buffer takes everything
+	_ = png.Encode(&content, picture) // writing to a Buffer can't fail
 	f, ok := p.uploadPicture(content.Bytes(), picture.Rect.Max)
 	path := "/api/files/" + f.Key().String()
 	downloaded := ok && p.wantBytes(path, nil, http.StatusOK, content.Bytes()) &&
@@ -268,7 +271,7 @@ func (p *person) previewPicture() bool {
 }
 
 func (p *person) uploadPicture(content []byte, size image.Point) (f chat.File, ok bool) {
-	u := client.Upload{Name: p.text() + " ö.png", Size: int64(len(content)), Content: bytes.NewReader(content)}
+	u := client.Upload{Name: p.uniqueText() + " ö.png", Size: int64(len(content)), Content: bytes.NewReader(content)}
 	u.Key = p.random.Uint64() | 1
 	err := p.retryTransfer(func() (err error) {
 		f, err = p.page.Upload(p.ctx, u)
@@ -305,8 +308,8 @@ func (p *person) wantPreview(path string, size image.Point) bool {
 
 var linkWithHash = regexp.MustCompile(`"(/v/[^"]+)" integrity="sha256-([^"]+)"`)
 
-// loadPage gets index.html, and one of the files that it names by their hashes. It does not persist: the shared name
-// may lead to a server that hangs, and a browser then has the page from its service worker.
+// loadPage fetches index.html and one of the files that it links to by hash. It doesn't retry, because the shared host
+// name may lead to a hung server, in which case a browser loads the app from its service worker.
 func (p *person) loadPage() bool {
 	index, err := p.browser().Load(p.ctx, "/", nil)
 	if err != nil {

@@ -35,136 +35,139 @@ import (
 
 const copiesAgree = "copies agree"
 
-// audit is the state that the checks of copies, resources, timeouts and connections share.
-type audit struct {
-	ledger    ledger
-	snapshots []*snapshot    // under the ledger's lock
-	watchers  sync.WaitGroup // goroutines that wait for a server's timeout. Each has a deadline
+// sharedCheckState is the state that the checks of backups, resources, timeouts and connections share.
+type sharedCheckState struct {
+	ledger       messageLedger
+	savedBackups []*backupContents // guarded by the ledger's lock
+	watchers     sync.WaitGroup    // goroutines that wait for a server's timeout. Each has a deadline
 }
 
-// auditOperations lists what those checks must have done after many seeds.
+// auditOperations lists the operations of those checks that must each have occurred after many seeds.
 func auditOperations() []string {
-	return append(roamerOperations(), "backup", "export", "backup-failed", "export-failed", "link-reset")
+	return append(flakyClientOperations(), "backup", "export", "backup-failed", "export-failed", "link-reset")
 }
 
-// archivist is an operator who takes a backup or an export at a random moment of each round, and both at the end.
-type archivist struct {
-	c       *machines
-	ctx     context.Context
-	stop    context.CancelFunc
-	random  *rand.Rand
-	working sync.WaitGroup
-	busy    atomic.Int64
+// backupTaker is an operator who takes a backup or an export at a random moment of each round, and one of each at the
+// end.
+type backupTaker struct {
+	c           *virtualCluster
+	ctx         context.Context
+	stop        context.CancelFunc
+	random      *rand.Rand
+	working     sync.WaitGroup
+	runningJobs atomic.Int64
 }
 
-// copyFormat is a kind of copy. In args, FILE stands for its path.
-type copyFormat struct {
+// backupFormat is a way to copy the cluster's data: a backup or an export. In args, FILE stands for the output path.
+type backupFormat struct {
 	name string
 	args string
-	read func(content []byte, stdout string) (*snapshot, error)
+	read func(content []byte, stdout string) (*backupContents, error)
 }
 
-var copyFormats = []copyFormat{
+var backupFormats = []backupFormat{
 	{"backup", "backup create FILE --unencrypted", readBackup},
 	{"export", "export FILE --private --json", readExport},
 }
 
-// copyJob is one run of a command.
-type copyJob struct {
-	copyFormat
-	on       *machine
-	after    time.Duration
-	patience time.Duration // the operator presses Ctrl-C after this time; 0: never
-	mustWork bool
-	piped    bool // the copy goes to a slowPipe
+// backupJob is one run of parleyd backup create or parleyd export.
+type backupJob struct {
+	backupFormat
+	machine        *machine
+	startDelay     time.Duration
+	interruptAfter time.Duration // the operator presses Ctrl-C after this time; 0: never
+	mustSucceed    bool
+	usesSlowPipe   bool // the output goes to a slowPipe
 }
 
-func (a *archivist) join(c *machines) error {
+func (a *backupTaker) join(c *virtualCluster) error {
 	a.c = c
 	a.ctx, a.stop = context.WithCancel(c.ctx)
 	a.random = rand.New(rand.NewPCG(c.Seed, 'a'))
 	return nil
 }
 
-func (a *archivist) beginRound(r *round, k kind) {
+func (a *backupTaker) beginRound(r *round, k faultKind) {
 	if k.isDisaster() {
-		return // the copy could be of the history that is lost
+		return // the backup might capture history that the disaster discards
 	}
-	job := copyJob{copyFormat: oneOf(a.random, copyFormats...),
-		on:    a.c.byServer[oneOf(a.random, r.victim, oneOf(a.random, a.c.members()...))],
-		after: oneOf(a.random, 0, between(a.random, time.Millisecond, r.minDuration+time.Second), r.minDuration)}
+	job := backupJob{backupFormat: oneOf(a.random, backupFormats...),
+		machine:    a.c.machineByServer[oneOf(a.random, r.victim, oneOf(a.random, a.c.members()...))],
+		startDelay: oneOf(a.random, 0, between(a.random, time.Millisecond, r.minDuration+time.Second), r.minDuration)}
 	if a.random.IntN(4) == 0 {
-		job.patience = between(a.random, time.Millisecond, time.Second)
+		job.interruptAfter = between(a.random, time.Millisecond, time.Second)
 	}
 	a.start(job)
 }
 
-func (a *archivist) start(job copyJob) {
-	ctx, cancel := context.WithCancel(a.c.machineContext(job.on.server))
-	a.busy.Add(1)
+func (a *backupTaker) start(job backupJob) {
+	ctx, cancel := context.WithCancel(a.c.machineContext(job.machine.server))
+	a.runningJobs.Add(1)
 	a.working.Go(func() {
-		defer a.busy.Add(-1)
+		defer a.runningJobs.Add(-1)
 		defer cancel()
 		defer context.AfterFunc(a.ctx, cancel)()
-		if !sleepIn(ctx, job.after) || !job.on.isAlive() {
+		if !sleepUnlessDone(ctx, job.startDelay) || !job.machine.isAlive() {
 			return
 		}
-		if job.patience != 0 {
-			defer time.AfterFunc(job.patience, cancel).Stop()
+		if job.interruptAfter != 0 {
+			defer time.AfterFunc(job.interruptAfter, cancel).Stop()
 		}
-		if err := a.take(ctx, job); err != nil && a.ctx.Err() == nil {
+		if err := a.takeBackup(ctx, job); err != nil && a.ctx.Err() == nil {
 			a.c.fail(checkError{copiesAgree, err})
 		}
 	})
 }
 
-func (a *archivist) progress() func() error {
+func (a *backupTaker) progress() func() error {
 	return func() error {
-		if a.busy.Load() > 0 {
+		if a.runningJobs.Load() > 0 {
 			return errors.New("a backup or an export has not ended")
 		}
 		return nil
 	}
 }
 
-func (a *archivist) finish() error {
-	for _, format := range copyFormats {
-		a.start(copyJob{copyFormat: format, on: a.c.byServer[oneOf(a.random, a.c.members()...)], mustWork: true,
-			piped: format.name == "backup" && a.random.IntN(3) == 0})
+func (a *backupTaker) finish() error {
+	for _, format := range backupFormats {
+		a.start(backupJob{backupFormat: format, machine: a.c.machineByServer[oneOf(a.random, a.c.members()...)],
+			mustSucceed:  true,
+			usesSlowPipe: format.name == "backup" && a.random.IntN(3) == 0})
 	}
 	return a.c.await("a backup and an export", a.progress())
 }
 
-func (a *archivist) close() {
+func (a *backupTaker) close() {
 	if a.stop != nil {
 		a.stop()
 	}
 	a.working.Wait()
 }
 
-// take runs a command, which may fail during a fault. A copy that it does write must be complete.
-func (a *archivist) take(ctx context.Context, job copyJob) error {
+// takeBackup runs a backup or export command, which may fail during a fault. Any file that it does write must be
+// complete.
+func (a *backupTaker) takeBackup(ctx context.Context, job backupJob) error {
 	c := a.c
 	dir, err := os.MkdirTemp(c.dir, job.name)
 	if err != nil {
 		return notRunError{err}
 	}
 	path := filepath.Join(dir, job.name)
-	name := fmt.Sprintf("the %s that %v began at %s", job.name, job.on.server, time.Now().Format("15:04:05.000"))
-	args := append(strings.Fields(job.args), "--data", job.on.server.dir)
-	acknowledged := c.ledger.acknowledged()
+	name := fmt.Sprintf("the %s that %v began at %s", job.name, job.machine.server, time.Now().Format("15:04:05.000"))
+	args := append(strings.Fields(job.args), "--data", job.machine.server.dir)
+	acknowledged := c.ledger.lastAcknowledgedPosition()
 	var stdout, stderr strings.Builder
 	code, content, unread := job.run(ctx, args, path, &stdout, &stderr)
-	_ = os.Remove(path) // if it still exists, so does its directory
+	_ = os.Remove(path) // a failure is detected below, when removing the directory
 	switch {
 	case os.Remove(dir) != nil:
 		return fmt.Errorf("%s has left temporary files in %s", name, dir)
-	case code != exitcode.OK && job.mustWork, code == exitcode.OK && unread != nil:
+	case code != exitcode.OK && job.mustSucceed, code == exitcode.OK && unread != nil:
 		return fmt.Errorf("%s: %w", name, errors.Join(&commandError{args, code, stderr.String()}, unread))
 	case unread != nil:
 		c.team.count(c.team.succeeded, job.name+"-failed")
 		return nil
-	case strings.Contains(stderr.String(), "The log of "): // the server had stopped, so the copy promises no position
+	case strings.Contains(stderr.String(), "The log of "): // a stopped server's backup may be outdated
 		return nil
 	}
 	s, err := job.read(content, stdout.String())
@@ -173,16 +176,16 @@ func (a *archivist) take(ctx context.Context, job copyJob) error {
 	}
 	s.name = name
 	if code != exitcode.OK {
-		s.files = nil
+		s.sumByFileName = nil
 	}
 	c.team.count(c.team.succeeded, job.name)
-	return c.keepSnapshot(s, acknowledged)
+	return c.saveForFinalCheck(s, acknowledged)
 }
 
 // run returns the command's exit code and the copy.
-func (job copyJob) run(ctx context.Context, args []string, path string, stdout, stderr io.Writer) (int, []byte, error) {
+func (job backupJob) run(ctx context.Context, args []string, path string, stdout, stderr io.Writer) (int, []byte, error) {
 	file := &args[slices.Index(args, "FILE")]
-	if job.piped {
+	if job.usesSlowPipe {
 		*file = "-"
 		var pipe slowPipe
 		code := parleydtest.Run(ctx, args, strings.NewReader(""), &pipe, stderr)
@@ -200,36 +203,38 @@ type slowPipe struct{ content []byte }
 
 func (p *slowPipe) Write(b []byte) (int, error) {
 	if p.content == nil {
-		time.Sleep(briskFor)
+		time.Sleep(activePaceFor)
 	}
 	p.content = append(p.content, b...)
 	return len(b), nil
 }
 
-// keepSnapshot leaves the contents to checkCopies, because responses to commands in the snapshot may still be in flight.
-func (a *audit) keepSnapshot(s *snapshot, acknowledged uint64) error {
+// saveForFinalCheck checks a backup's log position, and saves its contents for checkBackupsAndExports. They can't be
+// compared yet, because responses to commands in the backup may still be in flight.
+func (a *sharedCheckState) saveForFinalCheck(s *backupContents, acknowledged uint64) error {
 	a.ledger.mu.Lock()
 	defer a.ledger.mu.Unlock()
 	if s.position < acknowledged {
 		return fmt.Errorf("%s ends at position %d, but position %d was acknowledged before it began",
 			s.name, s.position, acknowledged)
 	}
-	a.snapshots = append(a.snapshots, s)
+	a.savedBackups = append(a.savedBackups, s)
 	return nil
 }
 
-func readBackup(content []byte, _ string) (*snapshot, error) {
+func readBackup(content []byte, _ string) (*backupContents, error) {
 	b, err := backup.Read(bytes.NewReader(content), int64(len(content)))
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{position: b.Head.Index, texts: map[string]int{}, files: map[string][32]byte{}, keepsErased: true,
-		listedFiles: b.Files}
+	s := &backupContents{position: b.Head.Index, countByText: map[string]int{}, sumByFileName: map[string][32]byte{},
+		mayContainErased: true,
+		listedFiles:      b.Files}
 	sent := map[messageKey]string{}
 	edits := map[messageKey]chat.Revision{}
 	err = store.ReadSnapshot(b.Snapshot, b.Load, store.Catalogue(), func(r row.Row) error {
 		if r.Table.Name == "setting" && strings.HasPrefix(r.Values[0].Str, "suspended:") && r.Values[1].Int == 1 {
-			s.suspended++
+			s.suspendedAccounts++
 		}
 		switch r.Table {
 		case chat.MessageAt(1).Table:
@@ -247,18 +252,18 @@ func readBackup(content []byte, _ string) (*snapshot, error) {
 		if e, edited := edits[at]; edited {
 			body = e.Body
 		}
-		s.texts[gist(body)]++
+		s.countByText[uniquePart(body)]++
 	}
 	for _, f := range b.Files {
 		if file, missing := b.OpenFile(f); missing == nil {
-			s.files[f.Name] = sumOf(file)
+			s.sumByFileName[f.Name] = sha256Of(file)
 		}
 	}
 	return s, err
 }
 
-// sumOf returns a wrong sum for a file that cannot be read to its end.
-func sumOf(r io.Reader) [32]byte {
+// sha256Of returns the SHA-256 of r. A read error yields a wrong sum, which fails the comparison.
+func sha256Of(r io.Reader) [32]byte {
 	hash := sha256.New()
 	_, _ = io.Copy(hash, r)
 	return [32]byte(hash.Sum(nil))
@@ -274,13 +279,13 @@ type exportedMessage struct {
 	}
 }
 
-func readExport(content []byte, stdout string) (*snapshot, error) {
+func readExport(content []byte, stdout string) (*backupContents, error) {
 	var summary struct{ Position uint64 }
 	archive, err := zip.NewReader(bytes.NewReader(content), int64(len(content)))
 	if err := errors.Join(err, json.Unmarshal([]byte(stdout), &summary)); err != nil {
 		return nil, err
 	}
-	s := &snapshot{position: summary.Position, texts: map[string]int{}, files: map[string][32]byte{}}
+	s := &backupContents{position: summary.Position, countByText: map[string]int{}, sumByFileName: map[string][32]byte{}}
 	days, _ := fs.Glob(archive, "[^_]*/*.json") // the pattern is valid
 	for _, day := range days {
 		var messages []exportedMessage
@@ -289,10 +294,10 @@ func readExport(content []byte, stdout string) (*snapshot, error) {
 			return nil, fmt.Errorf("%s: %w", day, err)
 		}
 		for _, m := range messages {
-			s.texts[gist(cmp.Or(m.Parley.Text, m.Text))]++
+			s.countByText[uniquePart(cmp.Or(m.Parley.Text, m.Text))]++
 			for _, f := range m.Files {
 				if file, missing := archive.Open(f.Path); missing == nil {
-					s.files[f.Name] = sumOf(file)
+					s.sumByFileName[f.Name] = sha256Of(file)
 				}
 			}
 		}
@@ -300,9 +305,10 @@ func readExport(content []byte, stdout string) (*snapshot, error) {
 	return s, nil
 }
 
-// checkCopies is for a cluster whose clients have all left.
-func (c *machines) checkCopies() error {
-	for _, s := range c.snapshots {
+// checkBackupsAndExports compares the saved backups and exports, and the search indexes, with the ledger. All clients
+// must have finished.
+func (c *virtualCluster) checkBackupsAndExports() error {
+	for _, s := range c.savedBackups {
 		if err := c.ledger.compare(s, c.team.filesInState(fileAttached)); err != nil {
 			return checkError{copiesAgree, err}
 		}
@@ -312,18 +318,18 @@ func (c *machines) checkCopies() error {
 		return checkError{copiesAgree, err}
 	}
 	c.printStat("copies", "%d backups and exports match %d messages; searches found all %d expected hits",
-		len(c.snapshots), len(c.ledger.entries), found)
+		len(c.savedBackups), len(c.ledger.entries), found)
 	return nil
 }
 
 // isAlive reports whether the machine has a server process.
 func (m *machine) isAlive() bool {
-	l := m.life.Load()
+	l := m.currentProcess.Load()
 	return l != nil && l.dead.Err() == nil
 }
 
-// sleepIn returns false if ctx has ended.
-func sleepIn(ctx context.Context, d time.Duration) bool {
+// sleepUnlessDone sleeps for d. It returns false if ctx has ended.
+func sleepUnlessDone(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
