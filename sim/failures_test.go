@@ -2,11 +2,14 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/internal/testing/tier"
+	"parley/sim/internal/describe"
 	"parley/sim/plan"
 )
 
@@ -80,6 +83,47 @@ func TestReportNamesTheCheckersFile(t *testing.T) {
 	t.Parallel()
 	c := NewCase(Canary(1))
 	wantAll(t, Card(&c), "sim/internal/check/durable_ack.go:")
+}
+
+// A report names a duplicate key, and the entry that writes its row.
+func TestReportNamesADuplicateKey(t *testing.T) {
+	t.Parallel()
+	doubleRows := func(m Moment) string {
+		if save := m.Out.Save; save != nil {
+			save.Effects = slices.Concat(save.Effects, save.Effects)
+		}
+		return ""
+	}
+	o := Options{Checks: []Check{{Name: "doubles-rows", Begin: func() Watch { return Watch{Stepped: doubleRows} }}}}
+	c := o.Case(smallPlan(t, `"ops": [`+lunch+`]`))
+	wantAll(t, Card(&c), "duplicate key into ", "the key is ", "writes that row")
+}
+
+// The timeline of a report includes the response that a failure quotes, even if it was sent long before.
+func TestTimelineHasTheEventThatBrokeTheRule(t *testing.T) {
+	t.Parallel()
+	failLater := func() Watch {
+		response := ""
+		steps := 0
+		return Watch{Stepped: func(m Moment) string {
+			for i := range m.Out.Replies {
+				if r := &m.Out.Replies[i]; r.Result.Seq != 0 && response == "" {
+					response = describe.Command(chat.Send{To: "u1", Body: "Lunch?"}) + ": " + describe.Reply(r)
+				}
+			}
+			if response == "" {
+				return ""
+			}
+			if steps++; steps < 100 {
+				return ""
+			}
+			return "a response was wrong\n" + response
+		}}
+	}
+	c := Options{Checks: []Check{{Name: "late", Begin: failLater}}}.Case(smallPlan(t, `"ops": [`+lunch+`]`))
+	if _, events, _ := strings.Cut(Card(&c), "\nevents "); !strings.Contains(events, "Lunch?") {
+		t.Errorf("the timeline lacks the response:\n%s", Card(&c))
+	}
 }
 
 // Stopping at the failing event returns the failure and the state after the previous event.

@@ -62,9 +62,9 @@ the first seed that finds the bug, how many seeds find it, which checker failed,
 tests find it. For the method, see docs/internals/mutants.md.
 
 A seed finds a bug if a checker fails with the patch and passes without it. Runs that hang or end in
-a runtime error don't count. A bug in the simulator itself (class harness) must fail the test named
-in the patch header. The same applies to a rare bug that no seed finds, if its header names a
-fallback test.
+a runtime error outside a checker don't count. A bug in the simulator itself (class harness) must
+fail the test named in the patch header. The same applies to a rare bug that no seed finds, if its
+header names a fallback test.
 
 Run this command from inside the repository. It requires git and go. The exit code is 1 if a
 bug is not found, unless its header marks it as a survivor (a bug that the simulator is known to

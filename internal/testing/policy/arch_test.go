@@ -157,7 +157,7 @@ var rooms = []room{
 	{name: "sim/internal/chatfuzz", ours: ofSim("chatmodel proofs valuereuse"), std: simStd + " reflect"},
 	{name: "sim/internal/accesssearch", ours: "core/chat", std: simStd},
 	{name: "sim/internal/check", ours: "core/chat/tlsdomain " + ofSim("timing describe disk view coverage tape chatmodel proofs accesssearch") + judge,
-		std: simStd + " reflect", tests: inSim("world workload simtest")},
+		std: simStd + " path reflect", tests: inSim("world workload simtest")},
 	{name: "sim/internal/result", ours: ofSim("tape check") + judge, std: simStd},
 	{name: "sim/internal/restoreaccess", ours: ofSim(""), std: simStd},
 	{name: "sim/internal/restores", ours: ofSim("callers describe disk"), std: simStd},

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
 	"parley/core/row"
+	"parley/core/store"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 )
@@ -39,6 +41,29 @@ func (k *Checks) rowDifference(where rowSource, suspects ...*view.Server) string
 // the committed log. It returns "" if the rows are correct. Other checkers use it to explain their failures.
 func (k *Checks) DescribeWrongStoredRow(s *view.Server) string {
 	return k.describeServerDifference(s, onDisk)
+}
+
+// DescribeRowWrites lists the entries that write the row whose key a failure's text names, each on a new line. It applies
+// the executed commands again to find them.
+func (k *Checks) DescribeRowWrites(text string) (lines string) {
+	state := chat.NewSized(k.w.Plan().Settings(), k.w.Plan().Knobs.Sizes)
+	var out chat.Outcome
+	for _, e := range k.Ledger.Executed {
+		entry := &k.Log[e.At-1]
+		out.Reset()
+		if req, _ := k.RequestAt(e.At); req.Numbered {
+			evidence, _ := store.EvidenceOf(entry.Data)
+			state.Apply(stampOf(entry), chat.DeviceID(e.Device), req.Command, evidence, &out)
+		} else {
+			state.ApplyInternal(stampOf(entry), req.Command, &out)
+		}
+		for _, effect := range out.Effects {
+			if effect.Op != row.Delete && strings.Contains(text, " "+describe.Key(effect.Row)) {
+				lines += fmt.Sprintf("\nentry %d writes that row", e.At)
+			}
+		}
+	}
+	return lines
 }
 
 func (k *Checks) describeServerDifference(s *view.Server, where rowSource) string {

@@ -8,6 +8,7 @@ import (
 	"parley/core/replica"
 	"parley/core/session"
 	"parley/sim/internal/coverage"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
 )
 
@@ -49,14 +50,14 @@ func (k *Checks) ClientLearnedEntry(i raft.Index) {
 
 // CheckReadIsFresh verifies that the response to a read is not stale. It must reflect the log up to the index asked,
 // which is the latest entry that any client had learned of when the read was requested.
-func (k *Checks) CheckReadIsFresh(client int, asked raft.Index, r *replica.Reply) {
+func (k *Checks) CheckReadIsFresh(client int, q replica.Query, asked raft.Index, r *replica.Reply) {
 	if r == nil || r.Class == session.NotApplied || r.Class == session.Unknown {
 		return
 	}
 	k.Looked(ofFreshness)
 	if r.Pos.Index < asked {
-		k.fail(ofFreshness, "c%d got a stale read: it saw %d entries, but %d had been acknowledged before it started",
-			client, r.Pos.Index, asked)
+		k.fail(ofFreshness, "c%d got a stale read: it saw %d entries, but entry %d had been acknowledged before it started\n"+
+			"request: %s\nresponse: %s", client, r.Pos.Index, asked, describe.Query(q), describe.Reply(r))
 	}
 }
 

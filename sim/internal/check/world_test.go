@@ -10,6 +10,7 @@ import (
 	"parley/core/session"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/check"
+	"parley/sim/internal/describe"
 	"parley/sim/internal/simtest"
 	"parley/sim/internal/workload"
 	"parley/sim/internal/world"
@@ -32,6 +33,12 @@ func TestCheckersFindContradictedRecords(t *testing.T) {
 		{"an answer stands where the log has another command", "exactly-once", "but that entry is command", func(k *check.Checks) {
 			dev := k.Ledger.SignedInDevices(0)[0].ID
 			k.OutcomeHeard(dev, 999, &replica.Reply{Class: session.Applied, Pos: replica.Pos{Epoch: 1, Index: 5}})
+		}},
+		{"a checker crashes", "exactly-once", "the checker crashed", func(k *check.Checks) {
+			k.OutcomeHeard(session.DeviceID{}, 1, nil)
+		}},
+		{"a read is stale", "freshness", "request: " + describe.Query(replica.Whoami{}), func(k *check.Checks) {
+			k.CheckReadIsFresh(0, replica.Whoami{}, 2, &replica.Reply{Class: session.Applied})
 		}},
 		{"an event is stored that no entry has made", "feed", "that the log did not produce", func(k *check.Checks) {
 			k.Ledger.Model.Stored("n1", &chat.Event{Account: 1, N: 1 << 40, Index: uint64(len(k.Log) + 1)})

@@ -26,6 +26,7 @@ import (
 type pending struct {
 	op    *record.Operation // its record in the history, or nil if it isn't recorded
 	cmd   chat.Command
+	query replica.Query
 	dseq  uint64
 	bytes []byte
 	after func(r *replica.Reply, code string)
@@ -112,7 +113,8 @@ func (c *Client) AskQuery(q replica.Query, after func(r *replica.Reply, code str
 	id := c.lastID
 	c.Pool.countChaosRequest()
 	c.queries[id] = q
-	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), after: after, knownIndexAtStart: c.Cluster.Checks.ClientKnownIndex()}
+	c.open[id] = &pending{op: c.recordCall(transcribe.Query(q)), query: q, after: after,
+		knownIndexAtStart: c.Cluster.Checks.ClientKnownIndex()}
 	c.take(session.Ask{ID: id, Query: binary.BigEndian.AppendUint64(nil, id)})
 }
 
@@ -148,7 +150,7 @@ func (c *Client) done(o *session.Outcome) {
 	code := o.Reply.Code
 	c.removePending(e)
 	if e.cmd == nil && o.DSeq == 0 {
-		c.Cluster.Checks.CheckReadIsFresh(c.Number, e.knownIndexAtStart, reply)
+		c.Cluster.Checks.CheckReadIsFresh(c.Number, e.query, e.knownIndexAtStart, reply)
 	}
 	if e.op != nil {
 		c.recordOutcome(e, o, reply)

@@ -23,18 +23,25 @@ const OutsideGuarantees = "unpromised"
 
 // Fail ends the run with a failure, unless it has already failed or the checker is disabled.
 func (cl *Cluster) Fail(checker, format string, args ...any) {
-	if cl.failure == nil && !slices.Contains(cl.Without, checker) {
-		text := fmt.Sprintf(format, args...)
-		text += cl.Hooks.ExplainFailure(checker, text)
-		cl.failure = &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Role: cl.roleOfNamedServer(checker, text),
-			Text: text, At: cl.now, Event: cl.Stats.Events, Source: callers.Rule()}
-		cl.Hooks.AddFailureContext(cl.failure)
-		for _, s := range cl.Servers {
-			if s.Up || s.Member() || mentions(text, s) {
-				cl.failure.State = append(cl.failure.State, s.SummaryLine())
-			}
+	if cl.failure != nil || slices.Contains(cl.Without, checker) {
+		return
+	}
+	text := fmt.Sprintf(format, args...)
+	f := &result.Failure{Checker: checker, Rule: result.RuleOf(checker, text), Text: text, At: cl.now,
+		Event: cl.Stats.Events, Source: callers.Rule()}
+	// The bug may also crash the code that explains it, which must not replace the verdict.
+	defer func() {
+		cl.failure = f
+		cl.Tape.Tell(tape.Fact{Kind: tape.FactBroken, On: tape.FirstNamed(f.Text), Text: f.Text})
+	}()
+	f.Text += cl.Hooks.ExplainFailure(checker, text)
+	f.Role = cl.roleOfNamedServer(checker, f.Text)
+	cl.failure = f
+	cl.Hooks.AddFailureContext(f)
+	for _, s := range cl.Servers {
+		if s.Up || s.Member() || mentions(f.Text, s) {
+			f.State = append(f.State, s.SummaryLine())
 		}
-		cl.Tape.Tell(tape.Fact{Kind: tape.FactBroken, On: tape.FirstNamed(text), Text: text})
 	}
 }
 
@@ -95,7 +102,7 @@ func (cl *Cluster) stepAndStop() {
 }
 
 // CatchPanic must be deferred. It turns a panic into the run's failure, unless the run has already failed. A panic with
-// a string is a violated invariant of the product, and any other panic is a "crash".
+// a string is a violated invariant of the product. Any other panic is a "crash", unless an enabled checker has crashed.
 func (cl *Cluster) CatchPanic() {
 	broken := recover()
 	if broken == nil {
@@ -117,7 +124,7 @@ func (cl *Cluster) CatchPanic() {
 }
 
 func (cl *Cluster) failWithPanic(broken any, stack []string) {
-	plain := PanicFailure(broken, stack)
+	plain := PanicFailure(broken, stack, cl.Without)
 	defer func() {
 		// Describing a replica that stopped in the middle of a step can panic again.
 		if recover() != nil && cl.failure == nil {
@@ -135,7 +142,7 @@ func (cl *Cluster) failWithPanic(broken any, stack []string) {
 	} else if s := cl.steppingServer; s != nil {
 		cl.Fail("crash", "n%d panicked: %v", s.ID, broken)
 	} else {
-		cl.Fail("crash", "%s", plain.Text)
+		cl.Fail(plain.Checker, "%s", plain.Text)
 	}
 	if f := cl.failure; f != nil {
 		f.Source = "" // the stack shows the source
@@ -146,12 +153,16 @@ func (cl *Cluster) failWithPanic(broken any, stack []string) {
 }
 
 // PanicFailure describes a panic without inspecting the run. The rule includes the function that panicked, so that
-// shrinking doesn't mistake one nil dereference for another.
-func PanicFailure(broken any, stack []string) *result.Failure {
+// shrinking doesn't mistake one nil dereference for another. without lists the disabled checkers.
+func PanicFailure(broken any, stack, without []string) *result.Failure {
 	text := fmt.Sprint(broken)
 	rule := result.RuleOf("crash", text)
 	if len(stack) > 0 {
 		rule += " in " + stack[0][strings.LastIndex(stack[0], " ")+1:]
+	}
+	if name := check.CrashedChecker(stack); name != "" && !slices.Contains(without, name) {
+		return &result.Failure{Checker: name, Rule: rule, Stack: stack,
+			Text: "the checker crashed on a state that it assumes to be impossible\npanic: " + text}
 	}
 	return &result.Failure{Checker: "crash", Rule: rule, Text: "panic: " + text, Stack: stack}
 }

@@ -172,9 +172,3 @@ func (s *Server) recordVersion() {
 		o.Versions = append(o.Versions, tape.Version{Step: t.Here(), On: tape.Node(s.ID), Level: int(s.supportedLevel())})
 	}
 }
-
-// RecordServiceRequest records a server's request to an external service, so that a failure report can show earlier
-// identical requests.
-func (s *Server) RecordServiceRequest(format string, args ...any) {
-	s.cluster.Say(tape.Node(s.ID), tape.AsksService+format, args...)
-}

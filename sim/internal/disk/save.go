@@ -161,7 +161,7 @@ func (d *Disk) effects(s *store.Save, u *undo) error {
 			}
 		}
 		if there && e.Op == row.Insert {
-			return fmt.Errorf("inserts a duplicate key into %s", e.Row.Table.Name)
+			return fmt.Errorf("inserts a duplicate key into %s\nthe key is %s", t.Name, describe.Key(e.Row))
 		}
 		if d.effect(e, u); there {
 			d.Freed.row(old)

@@ -33,6 +33,8 @@ func (ex *Explainer) DetailsFor(checker, text string) string {
 		return ex.describeServers()
 	case checker == "invariant" && ex.SteppingServer() != nil:
 		return fmt.Sprintf("\nn%d violated the invariant in the middle of a step", ex.SteppingServer().ID)
+	case checker == "disk" && strings.Contains(text, "duplicate key"):
+		return ex.Checks.DescribeRowWrites(text)
 	case (checker == "halt" || checker == "snapshots") && namesServer:
 		return ex.Checks.DescribeWrongStoredRow(&ex.Servers[who.N-1].Server)
 	}

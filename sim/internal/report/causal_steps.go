@@ -67,6 +67,8 @@ func (c *Case) Story() []Line {
 	firstActor := tape.FirstNamed(c.Result.Failure.Text)
 	faults, _ := c.relevantFaults(in, matter)
 	aboutState := c.isStateFailure()
+	subjects := subjectsOf(c.Result.Failure.Text)
+	breach := c.lastStepAbout(subjects, crux[len(crux)-1])
 	type candidate struct {
 		step, score int
 	}
@@ -95,6 +97,8 @@ func (c *Case) Story() []Line {
 		switch {
 		case slices.Contains(crux, i):
 			score += 200
+		case i == breach:
+			score += 300
 		case i == t.Cause(crux[len(crux)-1]) && !t.Dull(i) && !aboutState && !c.isStuck():
 			score += 150
 		}
@@ -107,7 +111,7 @@ func (c *Case) Story() []Line {
 	told := map[string]int{}
 	toldFaults := 0
 	for _, a := range all {
-		line := Line{Step: a.step, Text: describeStep(t, a.step, matter), Here: a.step == crux[len(crux)-1]}
+		line := Line{Step: a.step, Text: describeStep(t, a.step, matter, subjects), Here: a.step == crux[len(crux)-1]}
 		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.isStuck()) {
 			line.Text, _ = c.explainedHeadline()
 		}
@@ -132,6 +136,48 @@ func (c *Case) Story() []Line {
 	return lines
 }
 
+// failureSubjects holds the words of a failure message, which quotes the request, response or job that broke the rule.
+type failureSubjects map[string]bool
+
+func subjectsOf(text string) failureSubjects {
+	subjects := failureSubjects{}
+	for _, word := range wordsOf(text) {
+		subjects[word] = true
+	}
+	return subjects
+}
+
+func wordsOf(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()[]\n", r) })
+}
+
+// include reports whether a recorded event is something that a server did, and that the failure describes in largely
+// the same words.
+func (s failureSubjects) include(f *tape.Fact) bool {
+	if f.Kind != tape.FactReply && f.Kind != tape.FactPush && f.Kind != tape.FactNote {
+		return false
+	}
+	words := wordsOf(f.Text)
+	shared := 0
+	for _, word := range words {
+		if s[word] {
+			shared++
+		}
+	}
+	return shared >= 3 && 3*shared >= 2*len(words)
+}
+
+// lastStepAbout returns the last step up to the given one in which a failure's subject occurs, or -1. A checker often
+// fails only when a client or a disk receives the result of that step.
+func (c *Case) lastStepAbout(subjects failureSubjects, upTo int) int {
+	for _, f := range slices.Backward(c.factsUpTo(upTo)) {
+		if subjects.include(&f) {
+			return f.Step
+		}
+	}
+	return -1
+}
+
 // changesState reports whether a recorded event is a fault, a note, the response for an entry that the failure
 // mentions, or a start of the first server or client that the failure mentions.
 func changesState(f *tape.Fact, m mentionedNumbers, firstActor tape.Who) bool {
@@ -151,7 +197,7 @@ type mentionedNumbers map[string]map[uint64]bool
 
 func parseMentionedNumbers(text string) mentionedNumbers {
 	m := mentionedNumbers{}
-	words := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()[]\n", r) })
+	words := wordsOf(text)
 	for i, w := range words {
 		if n, err := strconv.ParseUint(w, 10, 64); err == nil && i > 0 {
 			if m[words[i-1]] == nil {
@@ -291,7 +337,7 @@ func deviationKindOf(f *tape.Fact) plan.Accident {
 }
 
 // describeStep describes a step in one sentence, using its three most relevant facts.
-func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
+func describeStep(t *tape.Tape, step int, m mentionedNumbers, subjects failureSubjects) string {
 	type part struct {
 		text  string
 		score int
@@ -316,6 +362,9 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers) string {
 		score := factScore(f, m, false)
 		if i == 0 && f.Kind == tape.FactArrived { // this arrival triggered the step
 			score += 100
+		}
+		if subjects.include(f) {
+			score += 200
 		}
 		if fails && isAckOfMentionedEntry(f, m) {
 			score += 50

@@ -12,9 +12,8 @@ import (
 )
 
 // A failure report lists the last steps before the failure, and its "related" lines cover the entries about the
-// accounts and rooms in the failure. The cause may be in neither: a client may have crashed, the same request may have
-// been made before, a server may have been upgraded, or another command may have used the same address. This file finds
-// such events for the "earlier" lines.
+// accounts and rooms in the failure. The cause may be in neither: a client may have crashed, a server may have been
+// upgraded, or another command may have used the same address. This file finds such events for the "earlier" lines.
 
 // earlierEvent is one "earlier" line of a failure report.
 type earlierEvent struct {
@@ -26,7 +25,6 @@ type earlierEvent struct {
 const (
 	maxRelatedLines = 3
 	maxCrashLines   = 2
-	maxRepeatLines  = 2
 	maxVersionLines = 1
 )
 
@@ -39,7 +37,6 @@ func (c *Case) earlierEventLines() (lines []string) {
 	last := crux[len(crux)-1]
 	involved := c.involvedActors(crux)
 	events := slices.Concat(c.relatedEntries(), lastEvents(c.clientCrashes(involved, last), maxCrashLines),
-		lastEvents(c.repeatedRequests(last), maxRepeatLines),
 		lastEvents(c.versionChanges(involved, last), maxVersionLines))
 	slices.SortStableFunc(events, func(a, b earlierEvent) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range events {
@@ -100,64 +97,6 @@ func (c *Case) clientCrashes(involved []tape.Who, last int) (events []earlierEve
 		}
 	}
 	return events
-}
-
-// requestKey returns a text that identifies the request which a recorded event makes or responds to, and that is the
-// same for every retry. It returns "" for other events.
-func requestKey(f *tape.Fact) string {
-	switch f.Kind {
-	case tape.FactReply:
-		if i := strings.LastIndex(f.Text, ": "); i >= 0 {
-			return f.To.String() + " " + f.Text[:i]
-		}
-	case tape.FactCall:
-		return f.On.String() + " " + f.Text
-	case tape.FactNote:
-		if strings.HasPrefix(f.Text, tape.AsksService) {
-			return f.Text
-		}
-		if _, rest, ok := strings.Cut(f.Text, " to device "); ok && strings.HasPrefix(f.Text, "sends notification ") {
-			return rest // without the request's number
-		}
-	}
-	return ""
-}
-
-// repeatedRequests describes, for each request in the failing step or in the step that caused it, when the same request
-// or response occurred before.
-func (c *Case) repeatedRequests(last int) (events []earlierEvent) {
-	t := c.Tape
-	var told []string
-	for _, step := range []int{last, t.Steps[last].Cause} {
-		if step < 0 {
-			continue
-		}
-		for _, f := range t.FactsOf(step) {
-			q := requestKey(&f)
-			if q == "" || slices.Contains(told, q) {
-				continue
-			}
-			told = append(told, q)
-			if before, n := c.lastMatchingFact(&f, q); n > 0 {
-				text := fmt.Sprintf("the same request occurred %s before, most recently: %v %s",
-					describe.Count(n, "time"), before.On, before.Words())
-				events = append(events, earlierEvent{t.Steps[before.Step].At, text})
-			}
-		}
-	}
-	return events
-}
-
-// lastMatchingFact returns the last recorded event in an earlier step that has the kind of f and the request key q, and
-// the number of such events.
-func (c *Case) lastMatchingFact(f *tape.Fact, q string) (last tape.Fact, n int) {
-	for _, g := range c.factsUpTo(f.Step) {
-		if g.Step < f.Step && g.Kind == f.Kind && requestKey(&g) == q {
-			last = g
-			n++
-		}
-	}
-	return last, n
 }
 
 // versionChanges describes when an involved server restarted with a different version.

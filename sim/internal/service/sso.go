@@ -11,6 +11,7 @@ import (
 	"parley/sim/internal/check"
 	"parley/sim/internal/cluster"
 	"parley/sim/internal/proofs"
+	"parley/sim/internal/tape"
 	"parley/sim/internal/timing"
 	"parley/sim/plan"
 )
@@ -121,7 +122,7 @@ func (sso *SSO) checkProofs(s *cluster.Server, out *replica.Output) {
 		})
 	}
 	for _, ask := range out.Refreshes {
-		s.RecordServiceRequest("provider about %q", ask.Subject)
+		sso.Say(tape.Node(s.ID), "sends the provider the refresh token %s of %q", ask.Token, ask.Subject)
 		asked := int64(sso.Checks.Log[s.Status.Applied-1].Time)
 		timedOut := replica.RefreshDone{ID: ask.ID, Trouble: "the provider does not answer"}
 		sso.requestFromProvider(s, ask.Subject, timedOut, func(outage chat.TokenFailure) replica.Input {

@@ -185,8 +185,5 @@ const (
 	Resumed = "goes on with:"
 )
 
-// AsksService begins the note that a server asks a service outside the cluster. The same question has the same text.
-const AsksService = "asks the "
-
 // Founded is what an epilogue announces when it replaces the cluster with an empty one.
 const Founded = "a new cluster is founded"

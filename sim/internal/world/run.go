@@ -25,7 +25,7 @@ func Run(p plan.Plan, c Config) (r result.Result) {
 		if broken == nil {
 			return
 		}
-		r = result.Result{Plan: p, Pinned: p, Failure: cluster.PanicFailure(broken, callers.PanicStack())}
+		r = result.Result{Plan: p, Pinned: p, Failure: cluster.PanicFailure(broken, callers.PanicStack(), c.Without)}
 		if w == nil {
 			if c.Tape != nil { // reports need a step in which the failure appears
 				c.Tape.Begin(tape.Step{Cause: -1, Name: "begin"})
