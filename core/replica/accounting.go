@@ -181,6 +181,65 @@ func (m *Machine) Usage(u *Usages) {
 	m.refresher.AddUsage(u, l)
 }
 
+// WorkUsage is like Usage, for the things that grow only when the replica starts a read, verifies a password or
+// proposes an entry. out is the output of the last Step.
+func (m *Machine) WorkUsage(u *Usages, out *Output) {
+	*u = (*u)[:0]
+	l := &m.cfg.Limits
+	u.Add("rate buckets of password guesses", len(m.door.guesses), l.RateBuckets+2) // one guess adds up to three
+	u.Add("conversations in a search for expired messages", len(m.erasure.survey.searches), l.ExpiryProbes)
+	m.door.addUsage(u, l, m.fetches.nextID-uint64(len(out.Fetches)))
+	m.fetches.addUsage(u, l)
+	m.turns.addMemoryUsage(u, &m.cfg)
+	m.relays.addProposalUsage(u, l)
+	m.scheduler.addUsage(u, l, m.chat.Sizes())
+}
+
+// addUsage adds the commands for which the leader has started a read with an ID above after. Older reads don't count,
+// because their commands may have moved back in the queue. A Step goes through the queue at most twice.
+func (d *door) addUsage(u *Usages, l *Limits, after uint64) {
+	var lookups, counts int
+	for i := range d.batch {
+		if r := &d.batch[i].lookup; r.read.id > after && r.seq != 0 {
+			lookups++
+		} else if r.read.id > after {
+			counts++
+		}
+	}
+	u.Add("new lookups of messages", lookups, 2*l.Lookups)
+	u.Add("new counts of own messages", counts, 2*l.OwnMessageCounts)
+}
+
+// addUsage adds the reads of messages that are in progress. A feed's read counts for at least one message.
+func (f *fetches) addUsage(u *Usages, l *Limits) {
+	var reads, firstPiece, piece int
+	for i := range f.out {
+		r := &f.out[i]
+		if !r.messages || r.editing {
+			continue
+		}
+		if r.load != nil {
+			reads++
+		}
+		piece = max(piece, len(r.ranges))
+		if len(r.got) == 0 {
+			firstPiece = max(firstPiece, len(r.ranges))
+		}
+	}
+	u.Add("reads of messages for feeds", reads, l.Loading)
+	u.Add("messages in the first piece of a read", firstPiece, l.LoadingPerUser)
+	u.Add("messages in a piece of a read", piece, max(l.LoadingPerUser, l.Loading/2))
+}
+
+// addMemoryUsage adds the memory for responses. It omits the largest user's, because one response may exceed the limit.
+func (t *turns) addMemoryUsage(u *Usages, cfg *Config) {
+	largest := 0
+	for i := range t.users {
+		largest = max(largest, t.users[i].responseBytes)
+	}
+	u.Add("bytes of responses", t.responseBytes-largest, cfg.AnswerBytes)
+}
+
 // addReadUsage adds the read positions of the busiest feed, and the searches in progress.
 func (m *Machine) addReadUsage(u *Usages) {
 	var marks, searches int

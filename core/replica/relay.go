@@ -225,10 +225,7 @@ func (rs *relays) toPropose(m *Machine, r *Relay) (list []chat.Command) {
 		}
 		return []chat.Command{*r.Post}
 	}
-	batches := 0
-	for _, p := range rs.proposed {
-		batches += int(flag(p.id.conversation != 0))
-	}
+	batches := rs.proposedBatches()
 	if batches >= m.cfg.Limits.ImportBatches || m.unsavedEntries() > m.cfg.Limits.UnsavedEntries/2 ||
 		m.chat.Erasure().IsImportPaused() {
 		return nil
@@ -290,6 +287,18 @@ func (rs *relays) summary(m *Machine) (s string) {
 
 func (rs *relays) addUsage(u *Usages, l *Limits) {
 	u.Add("forwarded posts", len(rs.waiting), l.Relays)
+}
+
+func (rs *relays) addProposalUsage(u *Usages, l *Limits) {
+	u.Add("proposed posts", len(rs.proposed), l.Relays)
+	u.Add("proposed import batches", rs.proposedBatches(), l.ImportBatches)
+}
+
+func (rs *relays) proposedBatches() (n int) {
+	for _, p := range rs.proposed {
+		n += int(flag(p.id.conversation != 0))
+	}
+	return n
 }
 
 // ImportMessages applies a batch of imported messages in order. Only the shell sends this query, on behalf of an

@@ -274,6 +274,21 @@ func (s *scheduler) clockRead() { s.nextCheckAt = 0 }
 
 func (s *scheduler) deposed() { *s = scheduler{} }
 
+// addUsage adds the entries in flight. Each account's entries are adjacent, and the last entry may exceed the weight.
+func (s *scheduler) addUsage(u *Usages, l *Limits, sizes chat.Sizes) {
+	var weight, run, longestRun int
+	for i := 1; i < len(s.inFlight); i++ {
+		weight += s.inFlight[i-1].weight
+		if run++; s.inFlight[i].account != s.inFlight[i-1].account {
+			run = 0
+		}
+		longestRun = max(longestRun, run)
+	}
+	u.Add("scheduled entries in flight", len(s.inFlight), sizes.FiredAtOnce)
+	u.Add("rows of scheduled entries in flight", weight, l.ScheduledWeight)
+	u.Add("scheduled entries of one account in flight", longestRun+1, l.ScheduledPerAccount)
+}
+
 func (s *scheduler) clone() scheduler {
 	c := *s
 	c.inFlight = slices.Clone(s.inFlight)

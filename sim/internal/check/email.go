@@ -9,6 +9,7 @@ import (
 	"parley/core/chat"
 	"parley/core/raft"
 	"parley/core/replica"
+	"parley/core/store"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/view"
@@ -141,6 +142,16 @@ func (c *emailCheck) isFinished(id chat.LetterID, term raft.Term) bool {
 func (c *emailCheck) stepped(step view.Step) {
 	k := c.k
 	v := step.Server
+	forEachProposal(step, func(e *raft.Entry, req *store.Request) {
+		mailed, _ := req.Command.(chat.Mailed)
+		for _, uid := range mailed.Due {
+			a := k.Ledger.Model.Account(uid)
+			if a != nil && k.notify.senders[v.ID].isInQuietPeriod(a, uint64(v.Status.Applied)) {
+				k.fail(ofEmail, "n%d opened a batch of missed messages during a pause or quiet hours\nit is entry %d, for %q",
+					v.ID, e.Index, a.Name)
+			}
+		}
+	})
 	for i := range v.Out.Mails {
 		mail := &v.Out.Mails[i]
 		k.Looked(ofEmail)

@@ -187,6 +187,8 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 		wrong("while in quarantine")
 	case facts.unverifiedSnapshot:
 		wrong("based on a snapshot that no digest comparison has verified")
+	case facts.keepsPreRepairData && !facts.digestComparisons.majorityHasPreRepairData:
+		wrong("while it had to keep its store from before a repair")
 	case facts.replicasDiffer:
 		wrong("while replicas had diverged")
 	case f != nil && j.Kind == replica.RemoveFile && m.InBucket(f, pos, k.w.Epoch()):
@@ -207,7 +209,8 @@ func (k *Checks) checkDeletion(s *view.Server, j *replica.FileJob) {
 	}
 }
 
-// timeSinceApplied returns the time since a replica had both applied the entry index and listed its files directory.
+// timeSinceApplied returns the time since a replica had applied the entry index, listed its files directory and
+// installed its last snapshot.
 func (f *fileFacts) timeSinceApplied(index raft.Index, now time.Duration) time.Duration {
 	return now - f.applied[slices.IndexFunc(f.applied, func(a appliedTime) bool { return a.index >= index })].at
 }

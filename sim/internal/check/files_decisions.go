@@ -31,6 +31,9 @@ const (
 // fileReportLifetime is the minimum time for which a leader relies on a peer's report of the files that it has.
 const fileReportLifetime = 3*time.Second - maxClockRegression
 
+// fileReportExpiry is the age at which such a report must no longer count.
+const fileReportExpiry = 3*time.Second + maxClockRegression
+
 // fileFacts is what the checker knows about the files of one incarnation of a server.
 type fileFacts struct {
 	isFolderScanned bool
@@ -45,7 +48,8 @@ type fileFacts struct {
 	intactBeforeStep   []chat.FileKey
 	requestedDownloads []chat.FileID // files that clients have asked to download
 	jobs               []replica.FileJob
-	// applied records when the server reached each applied index, starting when it listed its files directory.
+	// applied records when the server reached each applied index, starting when it listed its files directory or
+	// last installed a snapshot.
 	applied     []appliedTime
 	peerReports [plan.MaxMachines + 1]receivedFileReport
 }
@@ -99,6 +103,10 @@ func (k *Checks) updateFileFacts(step view.Step) {
 			}
 		}
 		f.isFolderScanned = true
+	case replica.Stored:
+		if slices.ContainsFunc(s.Out.Notes, func(n replica.Note) bool { return n.Kind == replica.SnapshotInstalled }) {
+			f.applied = nil // the grace period restarts
+		}
 	case replica.FileDamaged:
 		f.setIntact(in.Key, false)
 	case replica.FileDone:
@@ -172,8 +180,8 @@ func (f *fileFacts) recordReport(r *reportedFileState, now time.Duration) {
 	}
 }
 
-// reportersWhere returns the servers whose latest file report to the given server satisfies the predicate. For that
-// server itself, it tests the current state of its files.
+// reportersWhere returns the servers whose latest file report to the given server has not expired and satisfies the
+// predicate. For that server itself, it tests the current state of its files.
 func (k *Checks) reportersWhere(s *view.Server, holds func(receivedFileReport) bool) ServerSet {
 	f := &k.facts[s.ID].files
 	return k.serversWhere(func(o *view.Server) bool {
@@ -183,7 +191,8 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedFileReport) b
 					actualCopies: s.Files.Durable},
 					k.w.LocalTime(s)})
 		}
-		return f.peerReports[o.ID].reportedFileState != nil && holds(f.peerReports[o.ID])
+		r := f.peerReports[o.ID]
+		return r.reportedFileState != nil && k.w.LocalTime(s) < r.at+fileReportExpiry && holds(r)
 	})
 }
 

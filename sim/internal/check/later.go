@@ -78,7 +78,8 @@ type scheduledCheck struct {
 	k        *Checks
 	readings [plan.MaxMachines + 1][]wallClockSample // by server, oldest first
 	// replacedAt records when a configuration last ceased to be a server's active one. It is never iterated.
-	replacedAt map[serverConfig]time.Duration
+	replacedAt    map[serverConfig]time.Duration
+	roleChangedAt [plan.MaxMachines + 1]time.Duration
 
 	// dueInTerm and proposedInTerm record the Raft terms in which each scheduled message or reminder became due and was
 	// proposed for delivery. They are never iterated, so map order can't affect determinism.
@@ -127,6 +128,9 @@ func (l *scheduledCheck) stepped(step view.Step) {
 	if was := l.k.facts[s.ID].members; was != nil && s.Status.Mending == "" && was != s.InForce() {
 		l.replacedAt[serverConfig{s.ID, was.Index}] = step.Now
 	}
+	if s.Status.Raft.Role != step.Before.Role {
+		l.roleChangedAt[s.ID] = step.Now
+	}
 	if s.LeaderTerm() == 0 || len(l.k.Ledger.Model.AllScheduledItems()) == 0 {
 		return
 	}
@@ -143,6 +147,7 @@ func (l *scheduledCheck) stepped(step view.Step) {
 		case chat.Fire:
 			l.checkProposal(s, c, stampOf(&list[0]).Date)
 		case chat.Rewind:
+			l.checkRewindDate(s, c, stampOf(&list[0]).Date)
 			if it := l.k.Ledger.Model.ScheduledItem(c.ID); it != nil {
 				next := chat.Fire{ID: c.ID, Due: c.Due, Next: c.Next}
 				l.checkNextOccurrence(s, it.At(c.Version).Repeat, next, stampOf(&list[0]).Date)
@@ -189,16 +194,37 @@ func (l *scheduledCheck) checkProposal(lead *view.Server, c chat.Fire, date int6
 	}
 }
 
-// recentMajorityDate returns the latest wall clock time that a majority of the voters has read recently, in any
-// configuration that was active in that period. A configuration that the leader has replaced counts only the readings
-// from before that. If the leader was paused, had a slow disk or is new (see view.Server.DisturbedUntil), it may have begun
-// the delivery at any earlier time, so the period has no start.
-func (l *scheduledCheck) recentMajorityDate(lead *view.Server) int64 {
+// checkRewindDate verifies that the clocks of a majority have fallen back to the date to which a reminder is rewound. It
+// is the counterpart of the rule in checkProposal, because a date that is too early makes a reminder repeat.
+func (l *scheduledCheck) checkRewindDate(lead *view.Server, c chat.Rewind, date int64) {
+	from := max(l.oldestUsableReading(lead), l.roleChangedAt[lead.ID])
+	behind := l.k.serversWhere(func(s *view.Server) bool {
+		return slices.ContainsFunc(l.readings[s.ID], func(r wallClockSample) bool { return r.at >= from && r.date <= date })
+	})
+	if !behind.Decides(lead.InForce()) {
+		l.k.fail(ofLater, "n%d rewound a reminder, although no majority of the clocks has fallen back\n"+
+			"item %d is rewound to %s, which only the clocks of %v had not passed", lead.ID, c.ID, describe.Date(date), behind.IDs())
+	}
+}
+
+// oldestUsableReading returns the time of the oldest clock reading on which a leader's proposal may rely. If the leader
+// was paused, had a slow disk or is new (see view.Server.DisturbedUntil), it may have begun the proposal at any earlier
+// time.
+func (l *scheduledCheck) oldestUsableReading(lead *view.Server) time.Duration {
 	k := l.k
 	from := k.w.Now() - k.clockReadingLifetime(lead) - k.responseLatencyLimit(&OpenCall{})
 	if lead.DisturbedUntil >= from {
-		from = 0
+		return 0
 	}
+	return from
+}
+
+// recentMajorityDate returns the latest wall clock time that a majority of the voters has read recently, in any
+// configuration that was active in that period. A configuration that the leader has replaced counts only the readings
+// from before that.
+func (l *scheduledCheck) recentMajorityDate(lead *view.Server) int64 {
+	k := l.k
+	from := l.oldestUsableReading(lead)
 	date := majorityDate(lead.InForce(), l.latestReadings(from, k.w.Now()))
 	for _, c := range slices.Backward(k.Configs) {
 		until := cmp.Or(l.replacedAt[serverConfig{lead.ID, c.Index}], k.w.Now())

@@ -3,6 +3,7 @@ package check
 import (
 	"parley/core/replica"
 	"parley/sim/internal/view"
+	"parley/sim/plan"
 )
 
 const ofLimits = "limits"
@@ -10,10 +11,10 @@ const ofLimits = "limits"
 func limitsChecker() Checker {
 	return Checker{
 		Name:   ofLimits,
-		Demand: "a server never holds more than its limits allow",
+		Demand: "a server never holds, sends or proposes more than its limits allow, and keeps the log that others need",
 		Begin: func(k *Checks) Hooks {
 			c := &limitsCheck{k: k}
-			return Hooks{Stepped: c.stepped}
+			return Hooks{Stepped: c.stepped, Replying: c.checkOutput, Settled: k.checkKeptRows}
 		},
 	}
 }
@@ -21,6 +22,16 @@ func limitsChecker() Checker {
 type limitsCheck struct {
 	k     *Checks
 	usage replica.Usages // reused between steps
+
+	servers [plan.MaxMachines + 1]serverLimits
+}
+
+func (c *limitsCheck) checkOutput(step view.Step) {
+	l := &c.servers[step.Server.ID]
+	if l.incarnation != step.Server.Life {
+		*l = newServerLimits(c.k, step.Server)
+	}
+	l.check(step)
 }
 
 func (c *limitsCheck) stepped(step view.Step) {

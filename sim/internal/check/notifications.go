@@ -139,6 +139,7 @@ type openPushRequest struct {
 type subscriptionFacts struct {
 	subscription            uint64
 	requestInFlight, failed bool
+	wasTooLong              bool // the push service has rejected a payload as too long
 	notBefore               time.Duration
 	accepted                acceptedNotifications
 	backoff                 time.Duration // the backoff after the last request, if that request failed
@@ -207,6 +208,7 @@ func (n *notifyCheck) recordResult(v *view.Server, s *senderFacts, in *replica.N
 	}
 	t.requestInFlight = false
 	t.failed = in.Outcome == replica.Failed
+	t.wasTooLong = t.wasTooLong || in.Outcome == replica.TooLong
 	switch in.Outcome {
 	case replica.Accepted:
 		n.k.reporter.Mark(NotificationAccepted, v.Name)

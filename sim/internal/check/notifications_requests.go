@@ -162,6 +162,9 @@ func (x *outgoingPushRequest) checkContent() (rule, why string) {
 	if rule, why = x.whyNotSendable(alert); rule != "" {
 		return rule, "the message is " + x.m.AlertText(alert) + "\n" + why
 	}
+	if x.Short && !x.s.subscriptionFor(x.sub.ID).wasTooLong {
+		return "shortened a notification, although the push service has rejected none as too long", ""
+	}
 	want := x.m.NotificationContent(alert, x.pos)
 	if got.Kind == replica.SummaryContent {
 		want = replica.Content{Kind: replica.SummaryContent, Index: alert.Index}

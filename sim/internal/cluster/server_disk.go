@@ -360,7 +360,7 @@ func (s *Server) startPurge(out *replica.Output) {
 }
 
 // RetainLogs simulates a continuous backup that is stuck on every running server, or that has been turned off. The
-// checks of log size and erasure apply unchanged, because replica.RetainLog must not defeat either.
+// "limits" and "erasure" checkers verify that replica.RetainLog defeats neither the limit on the log nor a purge.
 func (cl *Cluster) RetainLogs(isOn bool) {
 	for _, s := range cl.Servers {
 		if !s.Up {

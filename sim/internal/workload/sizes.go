@@ -1,6 +1,8 @@
 package workload
 
 import (
+	"cmp"
+
 	"parley/core/chat"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -99,6 +101,10 @@ func addReplicaLimits(p *plan.Plan, r *plan.Roll) {
 	// would be rejected until the batching delay ends.
 	l.UnsavedEntries *= 2 * p.Knobs.DigestEvery
 	p.Knobs.KeepLog = pick(r, 0, 0, 4000)
+	// A log may grow to four times KeepLog, which few runs would reach. Plans that compact anyway get a smaller value.
+	if p.Knobs.KeepEntries < plan.DefaultKnobs().KeepEntries {
+		p.Knobs.KeepLog = cmp.Or(p.Knobs.KeepLog/2, 500)
+	}
 	p.Knobs.BusyHashersPpm = pick[uint32](r, 0, 0, 200_000)
 	if !p.Multi { // a client may need two feeds, and all of an account's clients may be on one server
 		p.Knobs.Feeds = pick(r, 0, 0, 2)

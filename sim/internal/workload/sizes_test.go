@@ -123,14 +123,18 @@ func TestEveryConfigurableLimitIsDrawn(t *testing.T) {
 	}
 }
 
+// The counts in a replica's configuration that runs reach.
+var (
+	smallDefaults = []string{"Guesses", "LogGrowth"}
+	setByWorld    = []string{"KeepLog", "KeepEntries", "Chunk", "DigestEvery", "SoftSpace", "HardSpace", "OpenCalls",
+		"AnswerBytes", "Share", "Feeds", "FileCache", "BroadcastBytes", "DrainAbove", "MaxAppendBytes", "MaxInflight",
+		"MaxUncommitted"}
+)
+
 // The simulator sets every count in a replica's configuration, unless runs reach its default.
 func TestEveryConfiguredCountIsAccountedFor(t *testing.T) {
 	t.Parallel()
-	smallDefaults := []string{"Guesses", "LogGrowth"}
 	notLimits := []string{"StartDate"}
-	setByWorld := []string{"KeepLog", "KeepEntries", "Chunk", "DigestEvery", "SoftSpace", "HardSpace", "OpenCalls",
-		"AnswerBytes", "Share", "Feeds", "FileCache", "BroadcastBytes", "DrainAbove", "MaxAppendBytes", "MaxInflight",
-		"MaxUncommitted"}
 	for _, config := range []reflect.Type{reflect.TypeFor[replica.Config](), reflect.TypeFor[raft.Config]()} {
 		for field := range config.Fields() {
 			isCount := field.Type == reflect.TypeFor[int]() || field.Type == reflect.TypeFor[int64]()
