@@ -11,7 +11,7 @@ import (
 	"parley/sim/plan"
 )
 
-var rewriteFlag = flag.Bool("rewrite", false, "with TestGolden: replace testdata/traces.golden with today's traces")
+var rewriteFlag = flag.Bool("rewrite", false, "with TestGolden or TestMarks: regenerate the test's file")
 
 const goldenFile = "testdata/traces.golden"
 

@@ -50,6 +50,9 @@ type Plan struct {
 	Failovers bool `json:"failovers,omitempty"` // the run ends by timing several failovers; see Stats.Failovers
 	Restarts  bool `json:"restarts,omitempty"`  // the run ends with restarts while other servers are silent
 
+	// FollowUps makes a restart or a sign-out follow each rare state that the swarm enters.
+	FollowUps bool `json:"follow_ups,omitempty"`
+
 	Degraded *Degraded `json:"degraded,omitempty"` // conditions for the degraded-cluster scenario; nil skips it
 
 	Spares int `json:"spares,omitempty"` // machines that may join; their ids follow those of the voters
@@ -187,9 +190,11 @@ type Fault struct {
 	On   Target    `json:"on,omitempty"`
 	Arg  uint64    `json:"arg,omitempty"` // its meaning depends on Kind
 
-	// If When is set, the fault is triggered the Nth time that this coverage point is reached, counting from At.
-	When Mark `json:"when,omitempty"`
-	Nth  int  `json:"nth,omitempty"`
+	// If When is set, the fault is triggered the Nth time that this coverage point is reached, counting from At. It
+	// is injected After later, unless the fault phase has ended by then.
+	When  Mark `json:"when,omitempty"`
+	Nth   int  `json:"nth,omitempty"`
+	After Span `json:"after,omitempty"`
 }
 
 func (f Fault) String() string {

@@ -85,6 +85,7 @@ type fuzzer struct {
 	serial          uint64 // counter that makes texts, devices and feeds unique
 	commandsLeft    int    // number of commands left to send
 	history         callHistory
+	afterRound      func(commands []Request) // may be nil
 
 	fuzzesThreads               bool // also fuzz threads, reactions, group DMs and guests
 	unusedConversationScenarios []int
@@ -301,8 +302,12 @@ func (c *fuzzer) commitRound() {
 		c.recordCalls(c.pendingCommands, c.pendingQueries)
 		c.cluster.Commit(c.pendingCommands, c.randIntn(12), c.pendingQueries)
 	}
+	round := c.pendingCommands
 	c.pendingCommands = nil
 	c.pendingQueries = nil
+	if c.afterRound != nil && !c.cluster.Failed() {
+		c.afterRound(round)
+	}
 }
 
 // administrator returns the first user's name, after making that user an administrator if necessary.

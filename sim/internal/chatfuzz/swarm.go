@@ -21,6 +21,8 @@ type SwarmCluster interface {
 	// VisitFuture sets all wall clocks ahead until the scheduled messages that are due then have been sent, and then
 	// corrects the clocks.
 	VisitFuture(by time.Duration)
+	// TakeRareState reports whether the run has entered a rare state since the last call, and wants a follow-up.
+	TakeRareState() bool
 }
 
 // topic groups the fuzzer's actions for one chat feature, such as the sidebar or email.
@@ -71,6 +73,7 @@ func RunSwarm(cluster SwarmCluster, jobs JobCluster, model *chatmodel.Model, upT
 	}
 	c.requireLevel(chat.NewestLevel)
 	s.jobs.resetSettings()
+	c.afterRound = s.followUp
 	for n := 1; c.commandsLeft > 0 && !cluster.Failed(); n++ {
 		c.commandsLeft--
 		if c.beginSegment("swarm", n) {

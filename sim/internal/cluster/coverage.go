@@ -15,6 +15,9 @@ import (
 // Mark records that a participant reached a coverage point, and triggers the faults that are waiting for it.
 func (cl *Cluster) Mark(m plan.Mark, on plan.Target) {
 	cl.Stats.Marks[m]++
+	if cl.Stats.Marks[m] == 1 && !coverage.IsCommon(m) {
+		cl.Mark(coverage.RareState, on)
+	}
 	if o := cl.Outliner; o != nil && m == coverage.DamageForbidden {
 		o.SkippedCorruptions = append(o.SkippedCorruptions, cl.Tape.Here())
 	}
@@ -28,8 +31,8 @@ func (cl *Cluster) Mark(m plan.Mark, on plan.Target) {
 			if f.On == plan.ThatOne {
 				f.On = on
 			}
-			// Inject it a nanosecond later. In the same instant, a replay of the pinned plan could inject it too early.
-			cl.After(1, "fault", f.ID, func() { cl.Hooks.Inject(f) })
+			// Wait at least a nanosecond. In the same instant, a replay of the pinned plan could inject it too early.
+			cl.scheduleFault(f, max(1, time.Duration(f.After)))
 		}
 	}
 }

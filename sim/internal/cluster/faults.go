@@ -16,12 +16,16 @@ func (cl *Cluster) ScheduleFaults() {
 			cl.waitingFaults = append(cl.waitingFaults, waitingFault{f, f.Nth})
 			continue
 		}
-		cl.After(time.Duration(f.At), "fault", f.ID, func() {
-			if !cl.healed {
-				cl.Hooks.Inject(f)
-			}
-		})
+		cl.scheduleFault(f, time.Duration(f.At))
 	}
+}
+
+func (cl *Cluster) scheduleFault(f plan.Fault, after time.Duration) {
+	cl.After(after, "fault", f.ID, func() {
+		if !cl.healed {
+			cl.Hooks.Inject(f)
+		}
+	})
 }
 
 // EndFaults ends the faults of servers and links, and restarts the servers that are down or outdated.

@@ -141,6 +141,7 @@ var faultFamilies = []faultFamily{
 		"files-full":        "The volume for uploaded files fills up on @, or on all servers.",
 		"unreadable-copies": "The uploaded files on @ cannot be read for a while.",
 		"declare-lost":      "An operator declares an uploaded file lost.",
+		"sign-out":          "An operator signs out the account that sent the latest command.",
 		"set-bucket":        "An operator changes the bucket in which files are stored.",
 	}},
 	{"services", "service", map[plan.FaultKind]string{

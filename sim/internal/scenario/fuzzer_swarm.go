@@ -6,6 +6,7 @@ import (
 
 	"parley/core/chat"
 	"parley/sim/internal/chatfuzz"
+	"parley/sim/internal/coverage"
 	"parley/sim/internal/tape"
 	"parley/sim/internal/world"
 	"parley/sim/plan"
@@ -39,8 +40,8 @@ func RunSwarm(w *world.World, sizes chat.Sizes, complete func(*JobCluster) chatf
 	defer fuzzer.end()
 	fuzzer.comparesState = true
 	w.FoundCluster(swarmPlan(&before, sizes, len(w.Servers), fuzzer.r))
-	chatfuzz.RunSwarm(swarmCluster{signInCluster{fuzzer}}, complete(&JobCluster{fuzzCluster: fuzzer}), w.Model(), fuzzer.r.UpTo,
-		options)
+	sim := &swarmCluster{signInCluster{fuzzer}, before.FollowUps, w.Stats.Marks[coverage.RareState]}
+	chatfuzz.RunSwarm(sim, complete(&JobCluster{fuzzCluster: fuzzer}), w.Model(), fuzzer.r.UpTo, options)
 	if level := w.Model().Level(); level < chat.NewestLevel && !w.Failed() {
 		w.Fail("liveness", "the swarm's cluster has stayed at feature level %d, although a newer one was requested", level)
 	}
@@ -69,9 +70,19 @@ func compareDirectReads(w *world.World) {
 }
 
 // swarmCluster implements chatfuzz.SwarmCluster.
-type swarmCluster struct{ signInCluster }
+type swarmCluster struct {
+	signInCluster
+	hasFollowUps bool
+	rareStates   int // how many the run had entered at the last call of TakeRareState
+}
 
-func (c swarmCluster) VisitFuture(by time.Duration) {
+func (c *swarmCluster) TakeRareState() bool {
+	before := c.rareStates
+	c.rareStates = c.w.Stats.Marks[coverage.RareState]
+	return c.hasFollowUps && c.rareStates > before
+}
+
+func (c *swarmCluster) VisitFuture(by time.Duration) {
 	w := c.w
 	if !c.mayMove("visit future") {
 		return

@@ -28,6 +28,7 @@ func (s *shrinker) resetKnobs() {
 	}
 	s.reset(func(p *plan.Plan) { p.Failovers = false })
 	s.reset(func(p *plan.Plan) { p.Restarts = false })
+	s.reset(func(p *plan.Plan) { p.FollowUps = false })
 	s.reset(func(p *plan.Plan) { p.Degraded = nil })
 	s.reset(func(p *plan.Plan) { p.Prefer = false })
 	s.reset(func(p *plan.Plan) { p.Newest = false })

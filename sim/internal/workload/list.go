@@ -85,6 +85,7 @@ func Features() []world.Feature {
 		swarmFeature(),
 		scenario.HeldMembershipChanges(),
 		scenario.Incidents(),
+		fault.FollowUps(),
 	}
 }
 

@@ -24,6 +24,7 @@ func (w *World) Strike(f plan.Fault) {
 	f.At = plan.Span(w.Now())
 	f.When = ""
 	f.Nth = 0
+	f.After = 0
 	w.pinned = append(w.pinned, f)
 	w.InjectFault(f)
 }
