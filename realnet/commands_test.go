@@ -307,11 +307,6 @@ func wantGolden(t *testing.T) {
 			info.Name, info.Level, info.From, info.Rate, chat.EncodeCommand(cmd)))
 	}
 	slices.Sort(lines)
-	if *rewrite {
-		if err := os.WriteFile(path, []byte(strings.Join(lines, "")), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	want, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -319,6 +314,11 @@ func wantGolden(t *testing.T) {
 	for line := range strings.Lines(string(want)) {
 		if !slices.Contains(lines, line) {
 			t.Errorf("a command in %s is gone or has changed. Clear a new field in withoutLaterFields.\n%s", path, line)
+		}
+	}
+	if *rewrite && !t.Failed() { // only adds lines
+		if err := os.WriteFile(path, []byte(strings.Join(lines, "")), 0o644); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
@@ -380,6 +380,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.KeepHooks = false
 			older = append(older, c)
 			c.Refuse = ""
+			older = append(older, c)
+		case chat.FinishRestore:
+			c.OwnersOnly = false
 			older = append(older, c)
 		case chat.MarkThread:
 			c.Back = false

@@ -57,11 +57,6 @@ func TestGeneratorVersions(t *testing.T) {
 func TestFieldNumbersStay(t *testing.T) {
 	const golden = "testdata/fields.golden"
 	got := strings.Join(fields(File_parley_proto), "\n") + "\n"
-	if *rewrite {
-		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	want, err := os.ReadFile(golden)
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +64,11 @@ func TestFieldNumbersStay(t *testing.T) {
 	for line := range strings.Lines(string(want)) {
 		if !strings.Contains("\n"+got, "\n"+line) {
 			t.Errorf("a field in %s is gone or has changed: %s", golden, line)
+		}
+	}
+	if *rewrite && !t.Failed() { // only adds lines
+		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
