@@ -7,4 +7,6 @@
 //
 // realnet/sqlite and the simulator's disk implement Store, and core/replica/storagetest contains the tests that every
 // implementation must pass.
+//
+// This package carries no compatibility promise: any release may change, move or remove it.
 package store

@@ -3,6 +3,8 @@
 //
 // Most functions take the directory and make one call. The server need not be the leader, and its reads are
 // linearizable. The handlers are in realnet/admin*.go.
+//
+// This package carries no compatibility promise: any release may change, move or remove it.
 package operator
 
 import (

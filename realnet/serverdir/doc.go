@@ -3,4 +3,6 @@
 //
 // To found a cluster, pass the result of NewBirth to CreateHome for each server, and open the directories with
 // realnet.OpenServer. Package realnet/offline reads the store of a stopped server.
+//
+// This package carries no compatibility promise: any release may change, move or remove it.
 package serverdir

@@ -1,5 +1,7 @@
 // Package tlsdomain contains a cluster's domain, its certificates and the rules for ordering them. Package chat replicates
 // these values, so changing a rule needs a new feature level.
+//
+// This package carries no compatibility promise: any release may change, move or remove it.
 package tlsdomain
 
 import (
