@@ -183,7 +183,7 @@ func newMender(left SurvivingRows) *mender {
 	m := &mender{s: New(left.Settings), surviving: left, salvagedByID: map[ConversationID]*salvagedConversation{},
 		messages: map[uint64]*Message{}, messageIndexes: map[uint64]bool{}, guessedIndexes: map[uint64]bool{},
 		feeds: map[UID]map[uint64]row.Row{}, rowsByTable: map[*row.Table][]row.Row{}}
-	for _, r := range left.Rows {
+	for _, r := range left.possibleRows() {
 		m.rowsByTable[r.Table] = append(m.rowsByTable[r.Table], r)
 	}
 	for _, t := range tables {

@@ -75,9 +75,8 @@ func (m *mender) salvageMailboxes(rows []row.Row) {
 	for _, a := range m.s.byKey {
 		blocks := m.feeds[a.uid]
 		whole := has[a.uid]
-		for b := a.floor / blockEvents; b < a.length/blockEvents; b++ {
-			_, there := blocks[b]
-			whole = whole && there
+		for b := a.floor / blockEvents; whole && b < a.length/blockEvents; b++ {
+			_, whole = blocks[b]
 		}
 		if !whole {
 			m.restartFeed(a, blocks)
