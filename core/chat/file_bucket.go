@@ -118,10 +118,10 @@ func (b Bucket) row() row.Row { return rowOf(bucketTable, &b) }
 
 // BucketsOf decodes the object storage buckets from a list of database rows, ignoring rows of other tables.
 func BucketsOf(rows []row.Row) ([]Bucket, error) {
-	var s State
+	var files Files
 	err := loadAll(slices.DeleteFunc(slices.Clone(rows), func(r row.Row) bool { return r.Table != bucketTable }),
-		bucketTable, s.files.loadBucket)
-	return s.files.buckets, err
+		bucketTable, files.loadBucket)
+	return files.buckets, err
 }
 
 func (fs *Files) loadBucket(v []row.Value) error {
