@@ -29,6 +29,7 @@ import (
 func wantPlaces(t *testing.T) {
 	ofClients := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromClients) })
 	ofClients = slices.DeleteFunc(ofClients, func(name string) bool { return name == "SetHookOption" }) // always rejected
+	wantChaosDecision(t, ofClients)
 	ofOperators := commandsWith(func(i chat.Info) bool { return i.From.Any(chat.FromOperators) })
 	signIns := commandsWith(func(i chat.Info) bool { return i.FirstContact })
 	var events, codes []string
@@ -46,7 +47,6 @@ func wantPlaces(t *testing.T) {
 		{ofClients, "sim/internal/chatfuzz", "chat.%s{", `SignIn Subscribe`}, // the next two rows cover these
 		{[]string{"SignIn"}, "sim/internal/chatfuzz", "Command: chat.%s(", ``},
 		{[]string{"Subscription"}, "sim/internal/chatfuzz", ".%s()", ``},
-		{inChaosTest, "cmd/parleystorm", "chat.%s{", ``},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
 			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
 		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand holdScheduled`},
@@ -79,12 +79,23 @@ func wantPlaces(t *testing.T) {
 	}
 }
 
-// inChaosTest lists the commands that the chaos test must keep sending. It tests the shells, which treat most commands
-// alike, so a new command needs only the simulator.
-var inChaosTest = strings.Fields(`AddEmoji ChangeRoom ChangeScheduled ChangeUserGroup ConfigureRoom CreateHook
-	DeleteAccount DeleteRoom DismissReport DropFile Edit EraseUser Follow ManageScheduled MarkRead MarkThread Pin
-	React RemoveEmoji RemoveMessage ReportMessage RevokeHook Schedule Send SetChoice SetNotify SetNotifyLevel
-	SetRetention SetRole SetRoomOption Signup TakeHook Unsend`)
+// wantChaosDecision checks that each command is either in the chaos test's workload or listed as only simulated. The
+// list is in a file that every new command changes anyway.
+func wantChaosDecision(t *testing.T, commands []string) {
+	const listFile = "sim/internal/chatfuzz/swarm_topics.go"
+	var onlySimulated []string
+	for line := range strings.Lines(sourceIn(t, listFile)) {
+		if names, ok := strings.CutPrefix(line, "// Only simulated:"); ok {
+			onlySimulated = append(onlySimulated, strings.Fields(names)...)
+		}
+	}
+	workload := sourceIn(t, "cmd/parleystorm")
+	for _, name := range commands {
+		if !strings.Contains(workload, "chat."+name+"{") && !slices.Contains(onlySimulated, name) {
+			t.Errorf("add %s to the workload of cmd/parleystorm, or list it as only simulated at the end of %s", name, listFile)
+		}
+	}
+}
 
 // jsonNames returns the spelling that the web app uses for each command, such as setProfile.
 func jsonNames(commands []string) (names []string) {

@@ -332,3 +332,14 @@ func (s *swarm) uploadAs(name string) {
 		return len(files) > before && files[before].IsPending(chatmodel.Now)
 	})
 }
+
+// A client's command that needs new I/O in realnet also belongs in the chaos test's workload. TestEveryCommand requires
+// every other one to be listed here.
+//
+// Only simulated: AddFactor AnswerEmailOffer ApproveDevice AskPushKey Block ChangeSidebar CleanRooms ConfirmEmail
+// Only simulated: CreateBot CreateInvite CreateReset CreateSinglePassword EndDevices HandleInteraction HoldScheduled
+// Only simulated: Interact LeaveRooms LinkProvider Login Logout MailInvite ManageReminder MarkPrivate Offboard Passwd
+// Only simulated: Prove ReleaseName RemoveEmail RemoveFactor ResendInvite ResetFactors ResetPassword Resume
+// Only simulated: ResumeProgram RevokeInvite Set SetBotOption SetBotToken SetEmail SetEmailNotify SetHookOption
+// Only simulated: SetPhoto SetProfile SetSlashCommand SignIn Subscribe Suspend Unblock Unlink Unsubscribe UseReset
+// Only simulated: Void
