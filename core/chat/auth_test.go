@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -185,6 +186,7 @@ func TestEveryWayInIsListed(t *testing.T) {
 		}
 	}
 	files, _ := filepath.Glob("*.go")
+	opensDevice := regexp.MustCompile(`\bs\.(open|enter)\(`)
 	var callers []string
 	for _, name := range slices.DeleteFunc(files, func(name string) bool {
 		return strings.HasSuffix(name, "_test.go")
@@ -193,7 +195,7 @@ func TestEveryWayInIsListed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for range strings.Count(string(source), "s.open(") + strings.Count(string(source), "s.enter(") {
+		for range opensDevice.FindAll(source, -1) {
 			callers = append(callers, name)
 		}
 	}
