@@ -71,8 +71,14 @@ func TestBrowserRespectsReducedMotion(t *testing.T) {
 // On a laptop, the picture, the logs and the buttons are in sight all the while.
 func TestBrowserLeadsThroughAllLessons(t *testing.T) {
 	tier.Nightly(t, "play")
-	p := openTab(t, startPlay(t), 1280)
-	p.must(chromedp.Do(p.ctx, chromedp.EmulateViewport(1280, 720)))
+	t.Run("1280x720", func(t *testing.T) { followAllLessons(t, 1280, 720) })
+	t.Run("1366x650", func(t *testing.T) { followAllLessons(t, 1366, 650) })
+}
+
+func followAllLessons(t *testing.T, width, height int64) {
+	t.Helper()
+	p := openTab(t, startPlay(t), width)
+	p.must(chromedp.Do(p.ctx, chromedp.EmulateViewport(width, height)))
 	p.openLesson(1)
 	for n := 1; n <= 5; n++ {
 		p.await(`$('#lessons').children[%d].ariaPressed === 'true' && $('#conclusion').hidden`, n)
@@ -80,7 +86,7 @@ func TestBrowserLeadsThroughAllLessons(t *testing.T) {
 			p.press("#next", "\r")
 		}
 		p.await(`document.activeElement === $('#conclusion') && $('#conclusion-text').textContent`)
-		p.await(`[scrollTo(0, 0)] && $('#status').getBoundingClientRect().bottom <= 720 &&
+		p.await(`[scrollTo(0, 0)] && $('#status').getBoundingClientRect().bottom <= innerHeight &&
 			['#picture', '#logs > :last-child'].every((s) =>
 				$(s).getBoundingClientRect().bottom <= $('#dock').getBoundingClientRect().top)`)
 		if n == 4 {
