@@ -54,7 +54,6 @@ func (k *Checks) recordFirstCommit(s *view.Server, i raft.Index, m raft.Mark) {
 
 // checkSentIsDurable verifies that the term, vote or entries that a message promises are on the sender's disk.
 func (k *Checks) checkSentIsDurable(s *view.Server, m *raft.Message) {
-
 	hard := s.Disk.Durable().Hard
 	switch m.Kind {
 	case raft.PreVote, raft.PreVoteReply: // a pre-vote only proposes a term, and promises nothing
@@ -75,6 +74,7 @@ func (k *Checks) checkSentIsDurable(s *view.Server, m *raft.Message) {
 	}
 }
 
+// checkAckIsDurable verifies that the entry which a follower acknowledges is on its disk, and not only in its memory.
 func (k *Checks) checkAckIsDurable(s *view.Server, m *raft.Message) {
 	d := s.Disk.Durable()
 	if m.Reject || m.Index <= d.Compact.Index {

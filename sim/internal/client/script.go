@@ -49,7 +49,9 @@ type user struct {
 
 func raftIndex(i uint64) raft.Index { return raft.Index(i) }
 
-// next starts the user's next action, unless one is in progress.
+// next starts the user's next action, unless one is in progress. It is called again whenever an action finishes.
+// Signing in comes first, then any action that was started or inserted, and then the next operation of the plan's
+// script.
 func (c *Client) next() {
 	c.syncSessionState()
 	// The remaining commands are waiting for a sign-in.

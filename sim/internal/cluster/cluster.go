@@ -20,8 +20,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Cluster is the simulated servers of one run, with their network, clocks and event queue. It shares no state with other
-// runs, and changes only when an event is processed.
+// Cluster is the simulated servers of one run, with their network, clocks and event queue. It shares no state with
+// other runs, and changes only when an event is processed.
 type Cluster struct {
 	Plan      plan.Plan     // scenarios may replace parts of it for a while
 	Servers   []*Server     // in ID order from 1, including unused spares and removed servers
@@ -30,9 +30,9 @@ type Cluster struct {
 	Overrides Overrides
 	Operators Operators
 	Upgrades  Upgrades
-	Atlas     atlas // decides which corruption the cluster must survive
-	Exiles    faultyMinority
-	Without   []string // the checkers whose failures are ignored
+	Atlas     atlas          // decides which corruption the cluster must survive
+	Exiles    faultyMinority // the servers that stay faulty in the current liveness phase
+	Without   []string       // the checkers whose failures are ignored
 
 	// The record of the run, to which all packages add.
 	Stats          result.Stats
@@ -42,7 +42,7 @@ type Cluster struct {
 	Tape           *tape.Tape             // nil unless the run is recorded for a report
 	Outliner       *record.Outliner       // nil unless the run is recorded for a report
 
-	Dice       plan.Dice
+	Dice       plan.Dice // the source of all random values
 	now        time.Duration
 	queue      queue
 	budget     uint64             // the maximum number of events
@@ -63,13 +63,13 @@ type Cluster struct {
 	astray        []row.Row // injected rows that no log entry produced
 	damagedDigest bool      // a server with a corrupt row has sent its digest
 	digests       digestTracker
-	exiled        []plan.Exile   // the servers that stay faulty in the current liveness phase, with their targets resolved
+	exiled        []plan.Exile   // the plan's entries for Exiles, with their targets resolved
 	exilesByPhase [][]plan.Exile // the value of exiled in each liveness phase so far
 
-	chain    raft.Chain  // the start of the log's hash chain
-	epoch    uint64      // the cluster's epoch, which a restore increments
-	backup   *store.Held // the latest backup, or nil
-	wentBack bool        // the whole cluster was rolled back
+	chain         raft.Chain  // the start of the log's hash chain
+	epoch         uint64      // the cluster's epoch, which a restore increments
+	backup        *store.Held // the latest backup, or nil
+	wasRolledBack bool        // the whole cluster was rolled back
 
 	usesPush           bool          // caches Plan.HasNotifications
 	totalClockLeaps    time.Duration // the sum of all jumps of monotonic clocks
@@ -138,7 +138,8 @@ func (cl *Cluster) StartCheckers(v view.World) {
 	cl.Outliner = record.NewOutliner(cl.Tape, v, cl.Checks, cl.Open)
 }
 
-// StartServers creates the servers, and schedules the founders' starts.
+// StartServers creates all servers, and schedules the starts of the initial voters (founders). The others are spares,
+// which start only if they join the cluster.
 func (cl *Cluster) StartServers() {
 	for n := 1; n <= cl.Plan.Machines(); n++ {
 		s := &Server{cluster: cl, Server: view.Server{ID: raft.ID(n), Name: plan.Target(fmt.Sprintf("n%d", n))}}

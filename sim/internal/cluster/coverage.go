@@ -12,7 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Mark records that a participant reached a coverage point, and triggers the faults that are waiting for it.
+// Mark records that a participant reached a coverage point, and triggers the faults that are waiting for it. The first
+// occurrence of a rare point also counts as coverage.RareState, for which follow-up faults wait.
 func (cl *Cluster) Mark(m plan.Mark, on plan.Target) {
 	cl.Stats.Marks[m]++
 	if cl.Stats.Marks[m] == 1 && !coverage.IsCommon(m) {
@@ -44,8 +45,8 @@ type waitingFault struct {
 }
 
 // MarkIf calls Mark if the condition is true.
-func (cl *Cluster) MarkIf(so bool, m plan.Mark, on plan.Target) {
-	if so {
+func (cl *Cluster) MarkIf(isReached bool, m plan.Mark, on plan.Target) {
+	if isReached {
 		cl.Mark(m, on)
 	}
 }
@@ -65,13 +66,13 @@ func (cl *Cluster) markCrash(s *Server) {
 
 // markRestart records a coverage point if a restarted server is behind a majority.
 func (cl *Cluster) markRestart(s *Server) {
-	further := 0
+	serversAhead := 0
 	for _, o := range cl.Servers {
 		if o.Up && o.Status.Raft.Last.Index > s.Disk.Last() {
-			further++
+			serversAhead++
 		}
 	}
-	cl.MarkIf(2*further > len(cl.Members()), coverage.CameBackBehind, s.Name)
+	cl.MarkIf(2*serversAhead > len(cl.Members()), coverage.CameBackBehind, s.Name)
 }
 
 // markResume records coverage points for the state in which a paused server resumes.

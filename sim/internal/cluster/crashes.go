@@ -55,8 +55,8 @@ func (cl *Cluster) Stop(s *Server, down time.Duration) {
 	}
 }
 
-// PauseWithLateTimers pauses a server. On resuming, it handles one input before its timers reveal that its peers are silent, as a
-// real server might.
+// PauseWithLateTimers pauses a server. On resuming, the server handles one input before its overdue timers fire, as a
+// real server might, so it doesn't know yet that it has lost contact with its peers. That input is a push key.
 func (s *Server) PauseWithLateTimers(d time.Duration) {
 	cl := s.cluster
 	healed := s.cluster.healed
@@ -72,7 +72,8 @@ func (s *Server) PauseWithLateTimers(d time.Duration) {
 	})
 }
 
-// killWinnersFault is an active KillWinners fault, which crashes each server that wins an election until the fault ends.
+// killWinnersFault is an active KillWinners fault, which crashes each server that wins an election until the fault
+// ends.
 type killWinnersFault struct {
 	fault plan.Fault
 	until time.Duration
@@ -82,7 +83,7 @@ type killWinnersFault struct {
 // handleElectionWon is called when a server wins an election. Each active KillWinners fault crashes it after a short
 // delay, which may end before its first entry is saved or after it has committed some.
 func (cl *Cluster) handleElectionWon(s *Server) {
-	s.won = cl.now
+	s.electedAt = cl.now
 	for _, h := range cl.winnerFaults {
 		if cl.healed || cl.now >= h.until {
 			continue
@@ -98,8 +99,8 @@ func (cl *Cluster) handleElectionWon(s *Server) {
 	}
 }
 
-// dropPartOfOutput drops a random part of a step's output if a CrashMidway fault is armed, and reports whether it did. The
-// parts of an output may be performed in any order, so any subset could precede a crash.
+// dropPartOfOutput drops a random part of a step's output if a CrashMidway fault is armed, and reports whether it did.
+// The parts of an output may be performed in any order, so any subset could precede a crash.
 func (s *Server) dropPartOfOutput() bool {
 	f := s.midwayCrash
 	out := &s.Out

@@ -61,7 +61,8 @@ func (s *Server) LosePower() {
 	s.cluster.MarkIf(s.Files.LosePower(), UnsyncedCopyLost, s.Name)
 }
 
-// tearInFlightSave crashes the server in the middle of its in-flight save, if there is one and a TornSave fault is armed.
+// tearInFlightSave crashes the server in the middle of its in-flight save, if there is one and a TornSave fault is
+// armed.
 func (s *Server) tearInFlightSave() {
 	if s.Disk.InFlight == nil || len(s.armedFaults.tear) == 0 {
 		return

@@ -15,17 +15,19 @@ import (
 // A disk rollback restores one server's directory from an earlier snapshot. It can hit any server in any role, whether
 // or not the product would notice it.
 //
-// The rolled-back server may then break a promise that it has forgotten. docs/reference/rollbacks.md allows that only
-// while every server that knows better is down or unreachable. In that case the run ends without a verdict. The
-// decision uses only the contents of disks and the state of processes and links.
+// The rolled-back server may then contradict a vote or an acknowledgement that it has forgotten.
+// docs/reference/rollbacks.md allows that only while every server that could detect the rollback is down or
+// unreachable. In that case the run ends without a verdict. The decision uses only the contents of disks and the state
+// of processes and links.
 
 // rollback records what a server lost in its latest rollback.
 type rollback struct {
-	had              *disk.Image
-	copiedIn, lostIn int // the incarnations in which the snapshot was taken and restored
+	had              *disk.Image // the disk just before the rollback
+	copiedIn, lostIn int         // the incarnations in which the snapshot was taken and restored
 }
 
-// SnapshotDisk copies the server's disk, and returns a function that restarts the server with that copy.
+// SnapshotDisk copies the server's disk, and returns a function that restarts the server with that copy. If whole is
+// set, the function also rolls back the server's records of its own starts and of its peers.
 func (s *Server) SnapshotDisk(whole bool) (rollBack func()) {
 	cl := s.cluster
 	image := s.Disk.Copy()
@@ -62,8 +64,8 @@ func (s *Server) SnapshotDisk(whole bool) (rollBack func()) {
 	}
 }
 
-// endRollbackExemptionIfCaughtUp ends the checkers' allowances for a rolled-back server once its disk has applied what was committed
-// before the rollback, and its term and log are as recent as those that it lost.
+// endRollbackExemptionIfCaughtUp ends the checkers' allowances for a rolled-back server once its disk has applied what
+// was committed before the rollback, and its term and log are as recent as those that it lost.
 func (s *Server) endRollbackExemptionIfCaughtUp() {
 	if !s.HasLostData {
 		return
@@ -74,9 +76,9 @@ func (s *Server) endRollbackExemptionIfCaughtUp() {
 	})
 }
 
-// endRunIfRollbackUndetectable ends the run without a failure if a rolled-back server has just broken a Raft promise that it forgot,
-// such as a vote, and only unreachable servers could have told it. A step that breaks several promises is not excused
-// if a reachable server knows of any of them.
+// endRunIfRollbackUndetectable ends the run without a failure if a rolled-back server has just broken a Raft promise
+// that it forgot, such as a vote, and only unreachable servers could have told it. A step that breaks several promises
+// is not excused if a reachable server knows of any of them.
 func (s *Server) endRunIfRollbackUndetectable(in replica.Input) {
 	if s.rollback.had == nil || s.previousRaftStatus.ID == 0 || s.Status.Mending != "" {
 		return
@@ -143,9 +145,9 @@ func (s *Server) heldOnlyCopy() bool {
 // documented ten seconds, less an allowance for clock drift.
 const longestSilence = 9400 * time.Millisecond
 
-// couldHaveAskedVoter reports whether a current voter was reachable for the last second, or has been running since the server's
-// start and the wait for it has not expired. The server must know of the voter, but its snapshot may list it as a
-// learner.
+// couldHaveAskedVoter reports whether the rolled-back server s could have consulted voter o before rejoining. Either o
+// was reachable for the last second, or it has been running since before s started and s must still wait for it. s must
+// know of o, but its snapshot may list o as a learner.
 func (s *Server) couldHaveAskedVoter(o *Server) bool {
 	cl := s.cluster
 	isKnownVoter := s.InForce().Has(o.ID) && cl.Checks.Members().Votes(o.ID)

@@ -17,4 +17,14 @@
 //	view.go, custom_checks.go   what checkers see, and the checks that callers supply
 //	failure.go, dump.go         the failure that ends a run
 //	tape.go, coverage.go        recorded events and coverage points
+//
+// These terms appear throughout the package:
+//
+//	life    one incarnation of a replica, from its start to its crash
+//	healed  the fault phase is over
+//	exile   a server that stays faulty during a liveness phase; the other members are the core
+//	atlas   the rules that decide which corruption may be injected, and which failures it excuses
+//	astray  a row that no log entry produced, or a replica that disagrees with the majority about such a row
+//	mark    a coverage point, which can also trigger a fault
+//	tape    the detailed recording of a run, which exists only if a report needs it
 package cluster

@@ -17,8 +17,8 @@ import (
 // StoppedByCaller is a pseudo-checker name that ends a run at the event that the caller requested.
 const StoppedByCaller = "stopped"
 
-// OutsideGuarantees is a pseudo-checker name that ends a run in a situation that the product doesn't claim to survive. It is
-// not a failure.
+// OutsideGuarantees is a pseudo-checker name that ends a run in a situation that the product doesn't claim to survive.
+// It is not a failure.
 const OutsideGuarantees = "unpromised"
 
 // Fail ends the run with a failure, unless it has already failed or the checker is disabled.
@@ -167,7 +167,8 @@ func PanicFailure(broken any, stack, without []string) *result.Failure {
 	return &result.Failure{Checker: "crash", Rule: rule, Text: "panic: " + text, Stack: stack}
 }
 
-// checkPanickedServer runs the checkers on a replica that panicked during a step, because the panic often hides the cause.
+// checkPanickedServer runs the checkers on a replica that panicked during a step, because the panic often hides the
+// cause.
 func (cl *Cluster) checkPanickedServer() {
 	if s := cl.steppingServer; s != nil && cl.failure == nil {
 		s.Status = s.Machine.Status()

@@ -11,12 +11,12 @@ import (
 	"parley/sim/plan"
 )
 
-// FarOff is the extra packet delay to and from a plan.FarOff exile. It exceeds the longest timeout on the slowest
-// clock, so that the exile usually loses the leadership. Package world handles the exception.
+// FarOff is the extra packet delay to and from a server with the failure plan.FarOff. It exceeds the longest timeout on
+// the slowest clock, so such a leader is usually replaced. If it isn't, package world asks it to resign.
 const FarOff = timing.LongestTimeout*(1_000_000+timing.MaxDriftPpm)/1_000_000 + 50*time.Millisecond
 
-// faultyMinority records which servers stay faulty throughout the current liveness phase, and how. The remaining majority must
-// make progress without them.
+// faultyMinority records which servers (exiles) stay faulty throughout the current liveness phase, and how. The
+// remaining majority must make progress without them. Scenarios also use it to cut links after the fault phase.
 type faultyMinority struct {
 	how  [plan.MaxMachines + 1]plan.Wrong
 	cut  [plan.MaxMachines + 1][plan.MaxMachines + 1]bool // indexed by sender, then receiver
@@ -29,9 +29,8 @@ func (x *faultyMinority) Holds(id raft.ID) bool { return x.how[id] != "" }
 // Lag returns the extra delay of a packet between two replicas.
 func (x *faultyMinority) Lag(from, to raft.ID) time.Duration { return max(x.lags[from], x.lags[to]) }
 
-// Banish starts the lasting failures of the servers that stay outside the healthy majority (exiles), and
-// records them with their targets resolved. Corrupted replicas are exiled first, and planned exiles are skipped if they
-// would leave no healthy majority.
+// Banish makes the given servers faulty until Pardon is called, and records them with their targets resolved. Corrupted
+// replicas are stopped first. A planned exile is skipped if it would leave no healthy majority.
 func (cl *Cluster) Banish(exiles []plan.Exile) {
 	x := &cl.Exiles
 	var pinned []plan.Exile
@@ -107,7 +106,7 @@ func (cl *Cluster) ApplyExileFailure(e plan.Exile) {
 	cl.History.Fault(plan.Fault{Kind: plan.FaultKind(e.How), On: e.On})
 }
 
-// Pardon ends the lasting failures of the servers outside the healthy majority, and restores their links.
+// Pardon ends the failures that Banish, SetFailure and SetCut recorded. It doesn't restart or resume any server.
 func (cl *Cluster) Pardon() { cl.Exiles = faultyMinority{} }
 
 // Wrong describes the failures of the servers that stay faulty, for a failure message.

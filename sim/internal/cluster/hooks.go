@@ -16,14 +16,14 @@ type Hooks struct {
 	// Package service performs the I/O that leaves the cluster.
 	ScanFiles         func(*Server) // a replica has started
 	StartFileJobs     func(*Server, *replica.Output)
-	CheckProofs       func(*Server, *replica.Output)
+	CheckProofs       func(*Server, *replica.Output) // verifies sign-in credentials and refreshes SSO tokens
 	SendNotifications func(*Server, *replica.Output)
 	SendMails         func(*Server, *replica.Output)
 
 	// Package client owns the connections between clients and servers.
 	SendToClients     func(*Server, *replica.Output)
 	BreakConnections  func(*Server) // the server has crashed
-	LeaveSilentServer func(*Server) // the server has stopped responding for the rest of the phase
+	LeaveSilentServer func(*Server) // clients must leave a server that stays paused for the rest of the phase
 	ClientOf          func(*Server, replica.Conn) tape.Who
 
 	// Package world injects faults and describes failures.

@@ -46,7 +46,8 @@ func (c *DegradedConditions) syncDelay(id raft.ID, r *plan.Roll) time.Duration {
 	return withJitter(r, c.Syncs[int(id-1)%len(c.Syncs)])
 }
 
-// stageDelay is the extra time that writing a snapshot chunk takes. Chunks are not synced, but some wait for writeback.
+// stageDelay is the extra time that writing a received snapshot chunk takes. Chunks are not synced, but some wait for
+// the operating system to flush its cache.
 func (s *Server) stageDelay() time.Duration {
 	const stallEvery = 8
 	const stalledChunk = 3 // the one that takes Degraded.WriteStall
@@ -119,7 +120,8 @@ func (c *DegradedConditions) WorstRoundTrip() time.Duration {
 	return d
 }
 
-// RoundTripWithSave is a round trip in which the slowest server saves something, behind a save that it has just started.
+// RoundTripWithSave is a round trip in which the slowest server saves something, behind a save that it has just
+// started.
 func (c *DegradedConditions) RoundTripWithSave() time.Duration {
 	if len(c.Syncs) == 0 {
 		return c.WorstRoundTrip()

@@ -81,8 +81,8 @@ func (cl *Cluster) AddRandomPacketDelay(f plan.Fault) {
 	cl.during(f, cl.linkScope(f), func(l *link) { l.weather.stretch += most }, func(l *link) { l.weather.stretch -= most })
 }
 
-// DelayAcksToLeader increases the delay of packets to the leader so gradually that it stays leader, and then drops its outgoing
-// packets. For a while, it still receives acknowledgements from peers that already follow a new leader. See
+// DelayAcksToLeader increases the delay of packets to the leader so gradually that it stays leader, and then drops its
+// outgoing packets. For a while, it still receives acknowledgements from peers that already follow a new leader. See
 // https://github.com/etcd-io/etcd/issues/20418 for how this can cause stale reads.
 func (cl *Cluster) DelayAcksToLeader(f plan.Fault) {
 	s := cl.ServerOf(f)

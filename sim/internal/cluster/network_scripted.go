@@ -9,8 +9,9 @@ import (
 	"parley/sim/plan"
 )
 
-// scriptedNetwork replaces random packet faults with those that the plan lists (its Deviations), in a plan that sets
-// Still. It numbers packets with the same contents, so that a deviation can match one of them.
+// scriptedNetwork supports plans that set Still, which have no random packet faults. Such a plan lists each loss,
+// duplicate and delay in its Deviations instead, so that the shrinker can remove them one by one. Packets with the same
+// contents are numbered, so that a deviation can match one of them.
 type scriptedNetwork struct {
 	packetCounts map[plan.Saying]int
 	delays       map[deviationKey]plan.Span // the planned deviations and their delays; never iterated
@@ -76,7 +77,8 @@ func (cl *Cluster) extra(id tape.PacketID, do plan.Accident) time.Duration {
 	return time.Duration(cl.scriptedNetwork.delays[deviationKey{do, id}])
 }
 
-// later returns the delay of a late copy: drawn, or the scripted delay if the plan sets Still.
+// later returns the delay of a packet's late duplicate: the random value drawn, or the scripted delay if the plan sets
+// Still.
 func (cl *Cluster) later(drawn time.Duration, id tape.PacketID) time.Duration {
 	if cl.Plan.Still {
 		return time.Duration(cl.Plan.Network.DelayMin) + cl.extra(id, plan.Late)

@@ -18,15 +18,15 @@ import (
 // Operators tracks the membership changes that operators have requested.
 type Operators struct {
 	*Cluster
-	active   bool // this cluster's membership can change
-	timed    bool // a fault-free timed change, sent only to members that know a leader
-	requests []*changeRequest
-	joins    []replica.Change // every join that was requested
-	tokens   uint64           // the number of join tokens created
-	machines int              // the number of machines that have asked to join
-	count    uint64           // the total number of requests
-	spares   int              // the number of spares that were given a token
-	removing []raft.ID        // servers whose removal was requested
+	active       bool // this cluster's membership can change
+	timed        bool // a scenario is timing changes; see SetTimed
+	requests     []*changeRequest
+	joins        []replica.Change // every join that was requested
+	tokens       uint64           // the number of join tokens created
+	machines     int              // the number of machines that have asked to join
+	requestCount uint64           // the total number of requests
+	spares       int              // the number of spares that were given a token
+	removing     []raft.ID        // servers whose removal was requested
 }
 
 // changeRequest is a membership command that an operator retries.
@@ -42,13 +42,12 @@ type changeRequest struct {
 // ChangeRetryInterval is how often an operator repeats a membership command.
 const ChangeRetryInterval = 100 * time.Millisecond
 
-// RequestMembershipChange retries a change on random servers until it is applied or rejected. If it is applied, then
-// is called, unless it is nil.
-func (o *Operators) RequestMembershipChange(f plan.Fault, c replica.Change, then func(*raft.Members)) *changeRequest {
-	q := &changeRequest{change: c, onApplied: then}
+// RequestMembershipChange retries a change on random servers until it is applied or rejected. onApplied may be nil.
+func (o *Operators) RequestMembershipChange(f plan.Fault, c replica.Change, onApplied func(*raft.Members)) *changeRequest {
+	q := &changeRequest{change: c, onApplied: onApplied}
 	o.requests = append(o.requests, q)
-	o.count++
-	r := o.Dice.Roll(LifePurpose, plan.HashText("change")^f.ID<<16^o.count)
+	o.requestCount++
+	r := o.Dice.Roll(LifePurpose, plan.HashText("change")^f.ID<<16^o.requestCount)
 	until := o.now + time.Duration(f.For)
 	var again func()
 	again = func() {
@@ -78,7 +77,7 @@ func (o *Operators) RequestMembershipChange(f plan.Fault, c replica.Change, then
 	return q
 }
 
-// callWithDate sends a server a change with its wall clock temporarily set to DateMs, unless that is 0.
+// callWithDate sends a server a change with its wall clock temporarily set to dateMs, unless that is 0.
 func (s *Server) callWithDate(dateMs int64, c replica.Change) {
 	by := time.Duration(cmp.Or(dateMs, s.Date())-s.Date()) * time.Millisecond
 	s.wall.ahead += by
@@ -86,8 +85,8 @@ func (s *Server) callWithDate(dateMs int64, c replica.Change) {
 	s.wall.ahead -= by
 }
 
-// probeDeposedLeaders asks every stale leader to transfer leadership to itself. It must not report success, because it has been
-// replaced.
+// probeDeposedLeaders asks every stale leader to transfer leadership to itself. It must not report success, because it
+// has been replaced.
 func (o *Operators) probeDeposedLeaders(successor *Server) {
 	if !o.active || o.healed {
 		return
@@ -131,7 +130,7 @@ func (o *Operators) handleReplies(s *Server) {
 	}
 }
 
-// InviteSpareServers creates a join token and makes n spares join with it.
+// InviteSpareServers creates a join token and makes n spares join with it. insteadOf is the server to replace, or 0.
 func (o *Operators) InviteSpareServers(f plan.Fault, insteadOf raft.ID, n int) {
 	if !o.timed {
 		n = min(n, o.Plan.Spares-o.spares)
@@ -224,10 +223,11 @@ func (o *Operators) handleNewConfigs(configs []*raft.Members) {
 	}
 }
 
-// SetTimed selects whether changes are fault-free and timed, and therefore sent only to members that know a leader.
+// SetTimed says whether a scenario is measuring how long changes take. Requests then go only to members that know a
+// leader, and the plan's number of spares doesn't limit joins.
 func (o *Operators) SetTimed(isTimed bool) { o.timed = isTimed }
 
-// IsTimed reports whether changes are fault-free and timed.
+// IsTimed reports whether a scenario is measuring how long changes take.
 func (o *Operators) IsTimed() bool { return o.timed }
 
 // Active reports whether the cluster's membership can change.

@@ -56,8 +56,8 @@ func (o *Operators) startJoinedServer(c *raft.Members, join *replica.Change) {
 	o.Mark(coverage.NewcomerStarts, s.Name)
 }
 
-// startAdmittedServer is called when a configuration adds a server. It starts the machine even if its operator gave up, or saw a
-// later retry rejected.
+// startAdmittedServer is called when a configuration adds a server. It starts the machine even if its operator gave up,
+// or saw a later retry rejected.
 func (o *Operators) startAdmittedServer(c *raft.Members, id raft.ID) {
 	key := c.Server(id).Key
 	o.After(4*ChangeRetryInterval, "admitted", uint64(id), func() {
@@ -77,8 +77,8 @@ func (o *Operators) startAdmittedServer(c *raft.Members, id raft.ID) {
 	})
 }
 
-// cancelJoinIfNoServerLeft reports whether an input would make a leader admit more servers than the run has slots for. If so, it
-// cancels the operator's request.
+// cancelJoinIfNoServerLeft reports whether an input would make a leader admit a server although the run has no spare
+// left. If so, it cancels the operator's request.
 func (o *Operators) cancelJoinIfNoServerLeft(s *Server, in replica.Input) bool {
 	if !o.active || s.LeaderTerm() == 0 || int(s.InForce().Next) <= o.Plan.Voters+o.Plan.Spares ||
 		o.timed {

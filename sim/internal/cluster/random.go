@@ -15,7 +15,8 @@ const (
 	OpPurpose     plan.RandomStream = 9
 )
 
-// Roll returns the random stream for the nth use of a purpose, which can be any string.
+// Roll returns a stream of random values that depends only on the seed, purpose and nth. purpose can be any string, and
+// nth separates its uses, such as one for each fault ID. The same arguments always return the same values.
 func (cl *Cluster) Roll(purpose string, nth uint64) *plan.Roll {
 	return cl.Dice.Roll(LifePurpose, plan.HashText(purpose)^nth)
 }

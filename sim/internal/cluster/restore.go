@@ -12,7 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// This file replaces the cluster's history: with a backup, with older copies of all disks, or with a new, empty cluster.
+// This file replaces the cluster's history: with a backup, with older copies of all disks, or with a new, empty
+// cluster.
 
 // TakeBackup takes a backup from a server's disk, and reports whether it succeeded. A corrupt backup must be rejected.
 func (cl *Cluster) TakeBackup(s *Server) bool {
@@ -103,7 +104,7 @@ func (cl *Cluster) RewindToBackup() {
 
 // RestoreImages rolls each server back to its image.
 func (cl *Cluster) RestoreImages(images []MachineImage) {
-	cl.wentBack = true
+	cl.wasRolledBack = true
 	cl.forgetLostLog()
 	for i, s := range cl.Servers {
 		s.restoreImage(images[i])
@@ -119,7 +120,7 @@ func (cl *Cluster) SwitchPlan(p plan.Plan) {
 	cl.Operators = Operators{Cluster: cl, active: true, timed: true}
 	cl.epoch = 1
 	cl.Upgrades.hasOlderVersion = false
-	cl.wentBack = false
+	cl.wasRolledBack = false
 	cl.identifierPoolSize = 2
 	cl.coverageWatcher = coverage.NewWatcher(cl.Mark)
 	cl.forgetLostLog()
@@ -155,4 +156,4 @@ func (cl *Cluster) Epoch() uint64 { return cl.epoch }
 func (cl *Cluster) Backup() *store.Held { return cl.backup }
 
 // WentBack reports whether the whole cluster was rolled back.
-func (cl *Cluster) WentBack() bool { return cl.wentBack }
+func (cl *Cluster) WentBack() bool { return cl.wasRolledBack }

@@ -16,7 +16,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Server simulates the machine that runs one replica. Its disk persists across the replica's incarnations.
+// Server simulates the machine that runs one replica. It passes inputs to the production state machine, and turns each
+// output into future events. Its disk persists across the replica's incarnations.
 type Server struct {
 	cluster *Cluster
 	view.Server
@@ -34,10 +35,10 @@ type Server struct {
 	tickAt            time.Duration // local time of the currently scheduled tick
 	tickGeneration    uint64        // generation of the scheduled tick, which invalidates earlier ones
 	steps             uint64        // steps taken by all incarnations
-	won               time.Duration // when it last won an election
+	electedAt         time.Duration // when it last won an election
 	startedAt         time.Duration
 	corruptionsAtOpen int         // how many corrupt items the store had when it was last opened
-	pausedTerm        raft.Term   // the term that it was leading when it was paused or stopped
+	pausedTerm        raft.Term   // the term that it was leading when it was paused or stopped, or 0
 	saveUnreported    bool        // a save is durable, but the replica hasn't been told yet
 	midwayCrash       *plan.Fault // an armed CrashMidway fault
 	slowDiskFaults    int         // the number of active slow-disk faults
@@ -49,7 +50,7 @@ type Server struct {
 	monitorsSpace   bool          // the server is polling its free disk space
 	spacePolls      uint64        // the number of free-space polls so far
 	had             []*disk.Image // the disk contents before each rollback
-	catchUpIndex    raft.Index    // the last entry that was committed before its latest rollback
+	catchUpIndex    raft.Index    // the last entry that was committed before its disk's latest rollback
 	rollback        rollback
 	dialResults     dialResults
 	contacts        peerContacts
@@ -162,12 +163,12 @@ func (s *Server) Crash() {
 	cl.markCrash(s)
 	s.saveContact()
 	s.forgetUnsavedSightings()
-	there := cl.Dice.Draw(DiskPurpose, uint64(s.ID)<<16|uint64(s.Life), 0)&1 == 0
+	saveSurvives := cl.Dice.Draw(DiskPurpose, uint64(s.ID)<<16|uint64(s.Life), 0)&1 == 0
 	if cl.Plan.Still {
-		there = cl.scriptedNetwork.has(s.saving, plan.Keep)
+		saveSurvives = cl.scriptedNetwork.has(s.saving, plan.Keep)
 	}
-	cl.tape.serverCrashed(s, there)
-	if err := s.Disk.Crash(there); err != nil {
+	cl.tape.serverCrashed(s, saveSurvives)
+	if err := s.Disk.Crash(saveSurvives); err != nil {
 		cl.Fail("disk", "n%d: %v", s.ID, err)
 	}
 	s.Disk.TruncateStaged(cl.Dice.Roll(DiskPurpose, 1<<62|uint64(s.ID)<<16|uint64(s.Life)))
@@ -200,7 +201,8 @@ func (s *Server) Take(in replica.Input) {
 	}
 }
 
-// Step steps the replica, runs the checkers and performs its output.
+// Step passes one input to the replica, runs the checkers on the result, and only then performs the output. A paused
+// server queues the input instead.
 func (s *Server) Step(in replica.Input) {
 	if s.Paused {
 		s.inbox = append(s.inbox, in)
@@ -235,7 +237,7 @@ func (s *Server) Step(in replica.Input) {
 		s.stopForCorruption(s.Out.Fatal)
 		return
 	}
-	if s.Status.Mending == "" {
+	if s.Status.Mending == "" { // the replica is not repairing its log
 		s.observeStep(step)
 	}
 	if s.Status.Raft.Role != s.previousRaftStatus.Role {
@@ -347,6 +349,8 @@ func peerConnKey(id raft.ID) uint64 { return uint64(id%8 | id/8<<32) }
 // NoTick means that no tick is scheduled. It can't be 0, because a deadline of 0 is valid and means immediately.
 const NoTick = time.Duration(-1)
 
+// scheduleTick schedules a Tick for the replica's deadline. Events can't be removed from the queue, so an outdated tick
+// is ignored when it fires.
 func (s *Server) scheduleTick() {
 	d := s.Deadline
 	if d == s.tickAt {
@@ -435,13 +439,13 @@ func (s *Server) ShellDelay() time.Duration {
 	return s.cluster.Dice.Roll(shellPurpose, uint64(s.ID)<<48|s.shellDraws).Between(10*time.Microsecond, timing.LongestRead)
 }
 
-// MarkImpaired tells the checkers that the server is impaired for the next d.
+// MarkImpaired tells the checkers that a fault or a role change may delay the server's responses for the next d.
 func (s *Server) MarkImpaired(d time.Duration) {
 	s.DisturbedUntil = max(s.DisturbedUntil, s.cluster.now+d)
 }
 
 // ElectedAt returns when the server last won an election.
-func (s *Server) ElectedAt() time.Duration { return s.won }
+func (s *Server) ElectedAt() time.Duration { return s.electedAt }
 
 // IsLeaving reports whether a graceful shutdown is in progress.
 func (s *Server) IsLeaving() bool { return s.leaving }

@@ -68,7 +68,7 @@ func matchesHash(hash, password string) bool {
 	return false
 }
 
-// HugeNumber is a sequence number that no feed, log or device reaches.
+// HugeNumber is a sequence number that no feed, log or device reaches. It is also the connection ID that CallNow uses.
 const HugeNumber = 1 << 40
 
 // ClientlessConn is the connection ID of calls that have no client. The server consumes their long responses itself.
@@ -86,7 +86,7 @@ func (s *Server) CallNow(c replica.Call) {
 	s.Take(replica.Calls{List: []replica.Call{c}})
 }
 
-// Call makes a call without a connection.
+// Call passes a call without a connection to a running server. Unlike CallNow, it does so in a separate event.
 func (s *Server) Call(call replica.Call) {
 	if s.Up {
 		s.Later(0, "operate", func() { s.Take(replica.Calls{List: []replica.Call{call}}) })
@@ -137,7 +137,7 @@ func (s *Server) answerTransfers(out *replica.Output) {
 	}
 }
 
-// LoadEvery is the interval between the commands that Cluster.load sends.
+// LoadEvery is the interval between the commands that Cluster.Load sends.
 const LoadEvery = 5 * time.Millisecond
 
 // Load sends a server a steady stream of commands for as long as it is the leader and the given condition

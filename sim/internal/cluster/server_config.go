@@ -91,7 +91,8 @@ func (s *Server) providePushKey() {
 
 // majorityContact is a server's persistent record of its last contact with a majority.
 type majorityContact struct {
-	// timeWithoutMajority is how long the server has been without contact with a majority. The next start passes it in Config.CutOff.
+	// timeWithoutMajority is how long the server has been without contact with a majority. The next start passes it in
+	// Config.CutOff.
 	timeWithoutMajority time.Duration
 	diedAt              time.Duration // the server's monotonic clock when the last incarnation ended
 	downSince           time.Duration // the simulation time when the last incarnation ended

@@ -176,8 +176,8 @@ func (s *Server) exitOnDiskError(stop *replica.Stop) {
 	}
 }
 
-// openStore opens and recovers the store, and reports whether it succeeded. On failure, it halts the server or schedules a
-// retry.
+// openStore opens and recovers the store, and reports whether it succeeded. On failure, it halts the server or
+// schedules a retry.
 func (s *Server) openStore() (store.Recovered, bool) {
 	cl := s.cluster
 	d := s.Disk

@@ -65,8 +65,8 @@ func (s *Server) canDial(o *Server) bool {
 	return s.hasAddressOf(o) || s.canDialThroughRelay(o) || (s.cluster.healed && s.peerNamedByOperator() == o)
 }
 
-// peerNamedByOperator returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for that flag
-// only if all other servers have moved.
+// peerNamedByOperator returns the member that an operator names with parleyd serve --peer, or nil. The manual asks for
+// that flag only if all other servers have moved.
 func (s *Server) peerNamedByOperator() *Server {
 	others := slices.DeleteFunc(s.cluster.HealthyMembers(), func(o *Server) bool { return o == s })
 	if len(others) == 0 || slices.ContainsFunc(others, func(o *Server) bool { return !o.Moved && s.hasAddressOf(o) }) {
@@ -81,15 +81,16 @@ func (s *Server) hasAddressOf(o *Server) bool {
 			cmp.Or(s.knownMembers.Server(o.ID).Address, machineIdentity(int(o.ID)).Address) == o.Self.Address)
 }
 
-// canDialThroughRelay reports whether a third member can connect s to a server that has moved, as in realnet/peer_detour.go.
+// canDialThroughRelay reports whether a third member can connect s to a server that has moved, as in
+// realnet/peer_detour.go.
 func (s *Server) canDialThroughRelay(o *Server) bool {
 	return o.Moved && s.knownMembers.Has(o.ID) && slices.ContainsFunc(s.cluster.HealthyMembers(), func(relay *Server) bool {
 		return relay.Up && s.hasAddressOf(relay) && relay.hasAddressOf(o)
 	})
 }
 
-// admitted reports whether membership and addresses allow a link between two servers. It performs their
-// handshake if one is due.
+// admitted reports whether membership and addresses allow a link between two servers. If either has restarted or been
+// removed, the two first exchange their addresses and configurations, provided that they can reach each other.
 func (cl *Cluster) admitted(a, b *Server) bool {
 	if !cl.Operators.active {
 		return true

@@ -20,8 +20,9 @@ func (s *Server) surveyWait() time.Duration {
 	return time.Duration(s.cluster.Plan.Knobs.SurveyWait)
 }
 
-// configureAbsent enables absence pledges once a run has reached its timed restarts. They use a wall clock without
-// faults.
+// configureAbsent lets a restarting replica skip the wait for long-absent voters (see
+// core/replica/rejoin_absent_voters.go). Only the scenario in timed_restarts.go enables that. The date comes from a
+// wall clock without faults.
 func (s *Server) configureAbsent(cfg *replica.Config) {
 	if s.cluster.Overrides.AbsentAfter != 0 {
 		cfg.AbsentAfter = s.cluster.Overrides.AbsentAfter
@@ -70,8 +71,8 @@ func (c *peerContacts) record(cl *Cluster, in replica.Input) {
 	}
 }
 
-// keepDialling has all servers redial for as long as this one is rejoining. At other times the results matter only
-// to pledges, so the timed restarts call redial themselves.
+// keepDialling makes all servers redial for as long as this one is rejoining. At other times, dial results matter only
+// for detecting absent voters, so the scenario that tests this calls Redial itself.
 func (s *Server) keepDialling() {
 	if _, active := s.Machine.Rejoining(); !active {
 		return
@@ -115,9 +116,9 @@ func (s *Server) dialPeers() {
 }
 
 // AwaitsExile reports whether a restarted server in the healthy majority has no leader because it is waiting for a
-// server that the plan keeps faulty. That wait is excused only until its documented limit, so a server that is locked
-// out still fails the run. The replica's own list can only shorten the excuse, because allowedWait must justify each
-// peer on it.
+// server that the plan keeps faulty. That wait is excused only until its documented limit, so a server that never
+// rejoins still fails the run. The replica says which peers it is waiting for, but allowedWait computes each limit
+// independently.
 func (cl *Cluster) AwaitsExile() bool {
 	for _, s := range cl.Servers {
 		if !s.Up || cl.Exiles.Holds(s.ID) || s.Status.Raft.Role.Leader != 0 {

@@ -115,8 +115,8 @@ type exportBackoff struct {
 	until    time.Duration
 }
 
-// updateExportBackoff updates the server's backoff after a step. Only failures until shortly after the fault phase extend
-// the liveness limits.
+// updateExportBackoff updates the server's backoff after a step. Only failures until shortly after the fault phase
+// extend the liveness limits.
 func (s *Server) updateExportBackoff(in replica.Input) {
 	cl := s.cluster
 	pause := &s.exportBackoff

@@ -15,7 +15,7 @@ import (
 // tapeRecorder records the events of a run. Its methods do nothing if the run has no tape.
 type tapeRecorder struct{ *tape.Tape }
 
-// RecordFault records a fault and returns the index of its fact, or -1.
+// RecordFault adds a fault to the tape and returns its index in Tape.Facts, or -1 if the run has no tape.
 func (cl *Cluster) RecordFault(f plan.Fault) int {
 	t := cl.Tape
 	if t == nil {
@@ -55,12 +55,12 @@ func (t tapeRecorder) lost(m *replica.PeerMessage, id tape.PacketID, shut bool) 
 	}
 }
 
-func (t tapeRecorder) arrived(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, there bool) {
+func (t tapeRecorder) arrived(m *replica.PeerMessage, id tape.PacketID, which tape.Copy, isDelivered bool) {
 	if t.Tape == nil {
 		return
 	}
 	kind := tape.FactArrived
-	if !there {
+	if !isDelivered {
 		kind = tape.FactMissed
 	}
 	f := t.packet(kind, m, id, which)
@@ -81,7 +81,7 @@ func (t tapeRecorder) saveBegun(s *Server, save *store.Save, d time.Duration) {
 	t.Tell(f)
 }
 
-func (t tapeRecorder) serverCrashed(s *Server, there bool) {
+func (t tapeRecorder) serverCrashed(s *Server, saveSurvives bool) {
 	if t.Tape == nil {
 		return
 	}
@@ -91,13 +91,13 @@ func (t tapeRecorder) serverCrashed(s *Server, there bool) {
 	}
 	f := tape.Fact{Kind: tape.FactGone, On: tape.Node(s.ID), N: s.Disk.InFlight.Seq,
 		Say: s.saving.Saying, Nth: s.saving.Nth}
-	if there {
+	if saveSurvives {
 		f.Kind = tape.FactKept
 	}
-	if entries := s.Disk.InFlight.Append; there && len(entries) > 0 {
+	if entries := s.Disk.InFlight.Append; saveSurvives && len(entries) > 0 {
 		f.M = uint64(entries[len(entries)-1].Index)
 	}
-	s.cluster.Outliner.SaveInterrupted(&s.Server, there)
+	s.cluster.Outliner.SaveInterrupted(&s.Server, saveSurvives)
 	t.Tell(f)
 }
 

@@ -109,8 +109,8 @@ func (u *Upgrades) requestLevelNow(f plan.Fault) {
 	}
 }
 
-// FuzzBeginsAtOldLevel reports whether the sign-in epilogue starts at the old release's level, which it then raises partway
-// through.
+// FuzzBeginsAtOldLevel reports whether the sign-in epilogue starts at the old release's level, which it then raises
+// partway through.
 func (u *Upgrades) FuzzBeginsAtOldLevel() bool {
 	old := u.release.level != 0 && u.Checks.Level() == u.release.level
 	u.MarkIf(old, FuzzerBeginsAtOldLevel, "")

@@ -22,9 +22,10 @@ const (
 	BackupBeforeRaiseFailed plan.Mark = "backup before an automatic raise fails"
 )
 
-// versionHistory is what a server's machine has to do with an automatic raise. It survives restarts.
+// versionHistory is what decides whether a server may agree to raise the feature level automatically. It survives
+// restarts.
 type versionHistory struct {
-	stored replica.Tenure // the file, which older versions leave alone
+	stored replica.Tenure // the server's file that says since when it has supported the level
 
 	runsNewest  bool
 	newestSince time.Duration // when the server last changed to the newest version, including leaps of the clock
@@ -49,7 +50,8 @@ func (u *Upgrades) needsNoOperator() bool {
 	return u.raisesAutomatically() && len(u.Standing()) == len(u.Members())
 }
 
-// configureAutomaticRaise gives a new incarnation its waiting period. The stored date comes from a wall clock without faults.
+// configureAutomaticRaise gives a new incarnation its waiting period. The stored date comes from a wall clock without
+// faults.
 func (s *Server) configureAutomaticRaise(cfg *replica.Config) {
 	cl := s.cluster
 	v := &s.versions
@@ -91,7 +93,8 @@ func (u *Upgrades) timeWithSkips() time.Duration {
 	return u.now + u.totalClockLeaps + time.Duration(u.skippedMs)*time.Millisecond
 }
 
-// takeUpgradeBackup responds to the note BackupWanted. If the plan has failing backups, up to two attempts fail on each server.
+// takeUpgradeBackup responds to the note BackupWanted. If the plan has failing backups, up to two attempts fail on each
+// server.
 func (s *Server) takeUpgradeBackup(out *replica.Output) {
 	if !slices.Contains(out.Notes, replica.Note{Kind: replica.BackupWanted}) {
 		return

@@ -33,10 +33,10 @@ func (s *Server) foundedLevel() uint8 {
 	return 0
 }
 
-// downgrade records how many feature levels a server's binary is behind, starting with its next incarnation.
+// downgrade says that a server runs an older version.
 type downgrade struct {
-	levels uint8
-	after  int
+	levels          uint8 // how many feature levels that version is behind the newest
+	installedInLife int   // the incarnation during which that version was installed
 }
 
 // InstallOlder makes a server's next incarnation run an older version. From then on, operators keep requesting the
@@ -69,7 +69,7 @@ func (s *Server) chooseVersion() {
 	cl := s.cluster
 	getsNew := cl.Upgrades.release.upgrading || cl.Dice.Draw(LifePurpose, uint64(s.ID), 1<<41|uint64(s.Life))&1 == 0
 	upgradesAll := cl.healed && !cl.Overrides.KeepsOldVersions
-	if upgradesAll || (s.Life > s.downgrade.after && getsNew) {
+	if upgradesAll || (s.Life > s.downgrade.installedInLife && getsNew) {
 		s.downgrade = downgrade{}
 	}
 	if cl.Upgrades.keepsOldLevel() && !upgradesAll && s.downgrade.levels == 0 {
@@ -82,7 +82,8 @@ func (s *Server) LevelsBehind() uint8 { return s.downgrade.levels }
 
 func (s *Server) supportedLevel() uint8 { return chat.NewestLevel - s.LevelsBehind() }
 
-// said is the pair of incarnations between which two replicas last exchanged information.
+// said identifies the incarnations of a server (listener) and its peer (other) when they last exchanged information. If
+// either number changes, the exchange is repeated.
 type said struct{ listener, other int }
 
 // hearsLevel tells the replica which feature level a peer supports, once after each start of either server.
@@ -142,8 +143,8 @@ func (u *Upgrades) RequestNewestLevel(nth uint64) {
 	})
 }
 
-// raiseLevelOfNewCluster requests the newest level until it is active, as the servers of a new cluster do. A fifth of these
-// clusters start at the previous level, to test its rules and the upgrade of data stored under it.
+// raiseLevelOfNewCluster requests the newest level until it is active, as the servers of a new cluster do. A fifth of
+// these clusters start at the previous level, to test its rules and the upgrade of data stored under it.
 func (u *Upgrades) raiseLevelOfNewCluster(nth uint64) {
 	u.After(200*time.Millisecond, "raise", 0, func() {
 		if u.healed || u.Checks.Ledger.Chat.Level() == chat.NewestLevel {

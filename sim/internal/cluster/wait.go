@@ -34,8 +34,8 @@ func (cl *Cluster) DescribeUnconverged() string {
 	return ""
 }
 
-// countOldEntries returns the number of committed entries that are old enough that their effects must have been written to disk.
-// Recent entries are excluded, because leases and acknowledgements keep adding new ones.
+// countOldEntries returns the number of committed entries that are so old that every server must have saved their
+// effects. Recent entries are excluded, because leases and acknowledgements keep adding new ones.
 //
 // Busy servers delay writes longer, and may never all write at about the same time, so a long wait also allows for
 // BusyDelay. By then, every entry committed before the wait is old by either measure.
@@ -51,8 +51,8 @@ func (cl *Cluster) countOldEntries() int {
 	return n
 }
 
-// WaitUntilCaughtUp runs until all replicas follow one leader and have applied its whole log. It reports whether the run is still
-// passing.
+// WaitUntilCaughtUp runs until all replicas follow one leader and have applied its whole log. It reports whether the
+// run is still passing.
 func (cl *Cluster) WaitUntilCaughtUp() bool {
 	if !cl.RunUntil(time.Minute, cl.AllCaughtUp) {
 		cl.Fail("liveness",
@@ -76,8 +76,8 @@ func (cl *Cluster) HasNewLeader(old *Server) bool {
 	return s != nil && s != old && s.FirstCommit == s.LeaderTerm()
 }
 
-// CanFailOver reports whether the cluster is uncorrupted, can survive losing its leader, and has an open device to send
-// commands.
+// CanFailOver reports whether the cluster is uncorrupted, can survive losing its leader, and has a signed-in device to
+// send commands.
 func (cl *Cluster) CanFailOver() bool {
 	return cl.failure == nil && len(cl.Checks.Members().Voters) >= 3 &&
 		!slices.ContainsFunc(cl.Servers, cl.Atlas.Damaged) && len(cl.Checks.Ledger.SignedInDevices(0)) > 0

@@ -48,6 +48,7 @@ type sentDigest struct {
 	holds bool
 }
 
+// watchDigests records the digests that a server received and sent in its last step.
 func (cl *Cluster) watchDigests(s *Server, in replica.Input) {
 	if p, ok := in.(replica.Peer); ok && p.Message.Digests != nil {
 		for _, v := range p.Message.Digests.Of {

@@ -23,7 +23,7 @@ func ClientCrashes() world.Feature {
 				m := clientTriggers()[r.UpTo(len(clientTriggers()))]
 				f.On = plan.ThatOne
 				f.When = m.mark
-				f.Nth = r.LogUpTo(m.nth)
+				f.Nth = r.LogUpTo(m.maxNth)
 			}},
 			Inject: func(w *world.World, f plan.Fault) { w.Pool.KillClient(w.Pool.ClientOf(f), time.Duration(f.For)) }},
 		{Spec: plan.FaultSpec{Kind: plan.ClientDie, Aim: aimRandomClient, ByHand: true},

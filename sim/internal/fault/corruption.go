@@ -61,7 +61,7 @@ func corruptAndRead(w *world.World, f plan.Fault) {
 		return
 	}
 	c := readers[r.UpTo(len(readers))]
-	there := int(s.ID) - 1
+	serverIndex := int(s.ID) - 1
 	uid := l.Devices[c.DeviceID()].UID
 	n := 1 + r.Next()%c.Cursor()
 	if !c.HasFinished() && w.Roll("rot root", f.ID).UpTo(3) == 0 {
@@ -87,7 +87,7 @@ func corruptAndRead(w *world.World, f plan.Fault) {
 	corruptRow(w, s, rows[0], r)
 	if byFeed {
 		c.EndSecondFeed()
-		c.BeginSecondFeed(there, n-1)
+		c.BeginSecondFeed(serverIndex, n-1)
 		return
 	}
 	readPageAt(w, s, c, event.Conversation, event.From+1+r.Next()%2)
@@ -118,9 +118,9 @@ func corruptRevision(w *world.World, s *cluster.Server, c *client.Client, id cha
 	return false
 }
 
-// corruptEditedRoot makes a client send a message, edit a mention into it, and reply to it after the leader's row for
-// the edit is corrupted. The data that the leader reads for a reply goes into the log, so corruption could spread to
-// all replicas.
+// corruptEditedRoot makes a client send a message and edit a mention into it. It then corrupts the leader's row for the
+// edit, and makes the client reply in that message's thread. The data that the leader reads for a reply goes into the
+// log, so the corruption could spread to all replicas.
 func corruptEditedRoot(w *world.World, c *client.Client, f plan.Fault) {
 	var root chat.Result
 	body := func(step int) string { return fmt.Sprintf("rot%d.%d.%d;", c.Number, f.ID, step) }
@@ -229,6 +229,7 @@ func HardToRepairCorruption() world.Feature {
 	}}
 }
 
+// corruptLog crashes a server and destroys an entry that it has not applied. See plan.RotLog for the bits of f.Arg.
 func corruptLog(w *world.World, f plan.Fault) {
 	s := w.ServerOf(f)
 	r := w.Dice.Roll(cluster.DiskPurpose, 1<<63|f.ID)
@@ -246,17 +247,17 @@ func corruptLog(w *world.World, f plan.Fault) {
 			// Keep the leader busy, so that the peers compact the log entries that the corrupt server will request.
 			w.Load(lead, func() bool { return w.Now() < until })
 		}
-		loseBehind := func(i raft.Index) {
+		loseEntryAfter := func(i raft.Index) {
 			if last := s.Disk.Last(); last > i {
 				disk.LoseEntry(s.Disk, last-raft.Index(r.UpTo(int(last-i))))
 			}
 		}
-		loseBehind(s.Disk.Applied)
+		loseEntryAfter(s.Disk.Applied)
 		if f.Arg&2 != 0 {
 			disk.LoseRow(s.Disk, r)
 		}
 		if f.Arg&4 != 0 {
-			loseBehind(s.Disk.Compact.Index)
+			loseEntryAfter(s.Disk.Compact.Index)
 		}
 	})
 }

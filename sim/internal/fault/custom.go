@@ -15,7 +15,7 @@ type OwnFault struct {
 	On   plan.Target // the target that Options.Generate uses; empty means a random replica
 	// Parts returns the faults to inject, each with an At relative to this fault. It may be nil.
 	Parts func(plan.Fault) []plan.Fault
-	// Reports whether to drop a packet while the fault is active; may be nil.
+	// Loses reports whether to drop a packet while the fault is active. It may be nil.
 	Loses func(plan.Fault, *replica.PeerMessage) bool
 }
 

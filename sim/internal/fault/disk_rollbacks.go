@@ -12,9 +12,9 @@ func ServerRollbacks() world.Feature {
 	return world.Feature{Name: "server rollbacks", Mix: addRollback}
 }
 
-// addRollback adds a rollback to one plan in six. A minority misses the writes that the rollback undoes, and another
-// server may be slow or absent when the rolled-back one starts. In half of these plans the minority does not restart,
-// so that only the rolled-back server surveys its peers.
+// addRollback adds a disk rollback to one plan in six. A minority misses the writes that the rollback undoes, and
+// another server may be slow or absent when the rolled-back one starts. In half of these plans the minority does not
+// restart, so that only the rolled-back server asks its peers for their logs before rejoining.
 func addRollback(p *plan.Plan, r *plan.Roll) {
 	if p.Voters < 3 || r.UpTo(6) > 0 {
 		return

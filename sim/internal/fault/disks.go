@@ -135,7 +135,8 @@ func wipeDisk(w *world.World, f plan.Fault) {
 	}
 }
 
-// LyingDisks returns the feature for the fault in canary plans. Generated plans never use it.
+// LyingDisks returns the feature in which a disk acknowledges saves without keeping them. No protocol survives that, so
+// it is used only in plans that must fail (canaries), to show that the checkers work.
 func LyingDisks() world.Feature {
 	return world.Feature{Name: "lying disks", Faults: []world.FaultType{
 		{Spec: plan.FaultSpec{Kind: plan.LyingDisk, ByHand: true, Aim: AimRandomServer},

@@ -44,7 +44,7 @@ func ErasureFaults() world.Feature {
 }
 
 // addErasureFaults adds the erasure faults, and crashes that are triggered by purges and sweeps. An erasure needs many
-// consecutive commits, so half of the plans lose most of their other faults.
+// consecutive commits, so most other faults are removed from half of the plans.
 func addErasureFaults(p *plan.Plan, r *plan.Roll) {
 	if !p.HasErasure() {
 		return

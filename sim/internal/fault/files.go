@@ -112,7 +112,7 @@ func FileFaults() world.Feature {
 
 // addFileFaults adds the attachment faults, and sometimes a power cut or a full disk while a copy is being written.
 // Some plans restore a cluster that has a bucket, and some replace every founder in turn. An upload needs several
-// consecutive commits, so half of the plans lose most of their other faults.
+// consecutive commits, so most other faults are removed from half of the plans.
 func addFileFaults(p *plan.Plan, r *plan.Roll) {
 	if !service.HasFilesIn(p) {
 		return

@@ -11,9 +11,9 @@ import (
 	"parley/sim/plan"
 )
 
-// A bug in a rare state often does no harm unless a restart, a change of leader or a sign-out follows before the state
-// has passed. Random faults seldom do, so in half of the plans such an event follows each rare coverage point. Any new
-// point is covered automatically. The swarm has follow-ups of its own, in package chatfuzz.
+// A bug in a rare state often does no harm unless a restart, a change of leader or a sign-out happens while that state
+// lasts. Random faults seldom come at the right time, so in half of the plans such an event follows each rare coverage
+// point. Any new point is covered automatically. Package chatfuzz does the same for the final phase.
 
 // signOut signs out all devices of the account that has sent the latest committed command.
 const signOut plan.FaultKind = "sign-out"
@@ -41,8 +41,8 @@ func addFollowUps(p *plan.Plan, r *plan.Roll) {
 	}
 }
 
-// drawFollowUp returns a fault that comes immediately, after a commit, or once the state's rows have been saved. In the
-// last case, a restarted server loads the state instead of replaying it from the log.
+// drawFollowUp returns a fault that comes immediately, after about one commit, or once the servers have saved the rows
+// that the rare state changed. In the last case, a restarted server loads the state instead of replaying the log.
 func drawFollowUp(p *plan.Plan, r *plan.Roll) plan.Fault {
 	const ms = time.Millisecond
 	after := []plan.Span{0, plan.Span(r.Between(0, 50*ms)), p.Knobs.Effects + plan.Span(r.Between(0, 300*ms))}[r.UpTo(3)]

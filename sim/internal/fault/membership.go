@@ -75,6 +75,8 @@ func ReplaceServer(w *world.World, f plan.Fault) {
 	w.Operators.InviteSpareServers(f, s.ID, 1)
 }
 
+// removeServer removes the target, and also the next member if f.Arg is 1. With a higher f.Arg, a minority of the other
+// voters is first isolated (2) or runs out of disk space (3).
 func removeServer(w *world.World, f plan.Fault) {
 	ids := []raft.ID{w.ServerOf(f).ID}
 	members := w.Checks.Members().IDs()

@@ -13,9 +13,9 @@ import (
 	"parley/sim/plan"
 )
 
-// This file injects joins that may fail. Their operators can't predict whether the cluster will admit the machine,
-// because clocks jump and others race for the same token. Package check verifies each decision. Every admitted machine
-// is started, as long as the run has a server slot left.
+// This file injects joins that may fail. The simulated operator can't predict whether the cluster will admit a machine,
+// because clocks jump and machines race for the same token, so package check verifies each decision. Every admitted
+// machine is started, as long as the run has a spare left.
 
 // The operator mistakes that plan.MembershipMistake selects.
 const (
@@ -73,6 +73,8 @@ func MembershipMistakes() world.Feature {
 	}}
 }
 
+// joinLate makes a machine join long after its token was created. f.Arg selects whether the token is about to expire
+// (0), is still valid (1), or is within a millisecond of its expiry on the server's clock (2 to 4).
 func joinLate(w *world.World, f plan.Fault) {
 	life := time.Hour
 	wait := 4 * time.Duration(f.For)

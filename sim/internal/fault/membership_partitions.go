@@ -12,7 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// PartitionsDuringChanges returns the feature that sends reads to a leader that is partitioned during a membership change.
+// PartitionsDuringChanges returns the feature that sends reads to a leader that is partitioned during a membership
+// change.
 func PartitionsDuringChanges() world.Feature {
 	aim := func(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 		aimBetweenChangeSteps(r, p, f)
@@ -37,8 +38,8 @@ func splitAndRead(w *world.World, f plan.Fault) {
 	}
 }
 
-// LargestSideWithoutQuorum returns the leader s and as many other servers as possible without forming a quorum. It prefers the
-// departing servers, or the joining servers if f.Arg is 1.
+// LargestSideWithoutQuorum returns the leader s and as many other servers as possible without forming a quorum. It
+// prefers the departing servers, or the joining servers if f.Arg is 1.
 func LargestSideWithoutQuorum(w *world.World, s *cluster.Server, f plan.Fault) check.ServerSet {
 	c := s.InForce()
 	side := check.GroupOf(s.ID)

@@ -70,7 +70,8 @@ func aimLeaderEarly(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.For = min(f.For, p.Chaos/4)
 }
 
-// aimLink targets a server and one of its peers. The lowest bit of Arg selects both directions.
+// aimLink targets a server and one of its peers. The lowest bit of Arg selects both directions, and the rest selects
+// the peer.
 func aimLink(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	aimServerOrRole(r, p, f)
 	f.Arg = uint64(r.UpTo(2 * plan.MaxVoters))
@@ -82,8 +83,8 @@ func otherEnd(w *world.World, f plan.Fault) raft.ID {
 	return raft.ID((uint64(w.ServerOf(f).ID)-1+1+f.Arg>>1%max(1, n-1))%n + 1)
 }
 
-// aimLinkScope targets a set of links. The lowest two bits of Arg select the links, and the rest is a rate per million
-// packets.
+// aimLinkScope targets a set of links. The lowest two bits of Arg select the links to the server (0), from it (1), both
+// (2) or all links (3). The rest is a rate per million packets.
 func aimLinkScope(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	aimServerOrRole(r, p, f)
 	f.Arg = uint64(r.LogUpTo(900_000))<<2 | uint64(r.UpTo(4))

@@ -13,8 +13,8 @@ import (
 const (
 	pushOutage       plan.FaultKind = "push-outage"  // a push service fails; Arg selects the service and the failure mode
 	pushEndpointGone plan.FaultKind = "push-forgets" // a push service permanently responds with 410 for an endpoint
-	// leaderPausedWithLateTimers pauses and isolates the leader for seconds. When it resumes, it handles an input before its timers
-	// fire.
+	// leaderPausedWithLateTimers pauses and isolates the leader for seconds. When it resumes, it handles an input
+	// before its timers fire.
 	leaderPausedWithLateTimers plan.FaultKind = "oversleep"
 )
 
@@ -60,8 +60,8 @@ func notificationFaultTypes() []world.FaultType {
 }
 
 // addNotificationFaults adds the push faults, and crashes and partitions between a message, its notification and the
-// commit of its progress. A notification needs a leader that is stable for a second, so two thirds of the plans lose
-// most of their other faults.
+// commit of its progress. A notification needs a leader that is stable for a second, so most other faults are removed
+// from two thirds of the plans.
 func addNotificationFaults(p *plan.Plan, r *plan.Roll) {
 	if !p.HasNotifications() {
 		return

@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// PartialServiceOutages returns the feature that makes external services fail for some users. It must be listed after the
-// features that use those services.
+// PartialServiceOutages returns the feature that makes external services fail for some users. It must be listed after
+// the features that use those services.
 func PartialServiceOutages() world.Feature {
 	feature := world.Feature{Name: "uneven outages", Mix: addPartialOutages,
 		Marks: []plan.Mark{service.ProviderPartlyAvailable, service.PushPartlyAvailable, service.BucketPartlyAvailable, service.RecoveredEarlier,

@@ -16,8 +16,8 @@ import (
 // reminder.
 const longOutage plan.FaultKind = "long-outage"
 
-// ScheduledItemFaults returns the feature that injects faults while scheduled items are pending. Only plans with such items get
-// them.
+// ScheduledItemFaults returns the feature that injects faults while scheduled items are pending. Only plans with such
+// items get them.
 func ScheduledItemFaults() world.Feature {
 	return world.Feature{Name: "later faults", Mix: addScheduledFaults,
 		Faults: []world.FaultType{
@@ -28,7 +28,7 @@ func ScheduledItemFaults() world.Feature {
 }
 
 // addScheduledFaults adds clock faults, and faults that are triggered at each stage of a delivery. A delivery needs a
-// briefly stable leader, so half of the plans lose most of their other faults.
+// briefly stable leader, so most other faults are removed from half of the plans.
 func addScheduledFaults(p *plan.Plan, r *plan.Roll) {
 	const firstID = 1<<26 + 1<<21
 	if !client.HasScheduledItems(p) {

@@ -10,8 +10,8 @@ import (
 	"parley/sim/plan"
 )
 
-// providerUnreachable makes requests to the identity provider time out. If Arg is odd, the provider performs them and only the
-// responses are lost.
+// providerUnreachable makes requests to the identity provider time out. If Arg is odd, the provider performs them and
+// only the responses are lost.
 const providerUnreachable plan.FaultKind = "provider-away"
 
 // providerRefuses makes the identity provider reject every refresh token: with invalid_grant if Arg is odd, and

@@ -25,7 +25,7 @@ func aimLeader(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheLeade
 
 func aimSuccessor(_ *plan.Roll, _ *plan.Plan, f *plan.Fault) { f.On = plan.TheNext }
 
-// Nobody leaves a fault without a target.
+// Nobody is the Aim of a fault that has no single target, such as a power cut.
 func Nobody(*plan.Roll, *plan.Plan, *plan.Fault) {}
 
 // aimServerOrRole targets either a random server or a random role, such as the leader.
@@ -37,8 +37,8 @@ func aimServerOrRole(r *plan.Roll, p *plan.Plan, f *plan.Fault) {
 	f.On = plan.RoleTargets()[r.UpTo(len(plan.RoleTargets()))]
 }
 
-// addLeaderFaultsAt adds faults that crash or isolate the leader at the given coverage points. Reaching those takes
-// many consecutive commits, so half of the plans lose most of their other faults.
+// addLeaderFaultsAt adds faults that crash or isolate the leader at the given coverage points. Reaching those points
+// takes many consecutive commits, so in half of the plans it removes most other faults.
 func addLeaderFaultsAt(p *plan.Plan, r *plan.Roll, marks ...plan.Mark) {
 	if r.UpTo(2) == 0 {
 		dropMostFaults(p, r)

@@ -11,10 +11,10 @@ import (
 
 // The faults in this file are triggered by coverage points, because random timing rarely hits a narrow window.
 
-// trigger is a coverage point that a fault can wait for. The fault fires at one of its first nth occurrences.
+// trigger is a coverage point that a fault can wait for. The fault fires at a random occurrence between 1 and maxNth.
 type trigger struct {
-	mark plan.Mark
-	nth  int
+	mark   plan.Mark
+	maxNth int
 }
 
 func serverTriggers() []trigger {
@@ -29,7 +29,7 @@ func aimRandomTrigger(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	m := serverTriggers()[r.UpTo(len(serverTriggers()))]
 	f.On = plan.ThatOne
 	f.When = m.mark
-	f.Nth = r.LogUpTo(m.nth)
+	f.Nth = r.LogUpTo(m.maxNth)
 	f.At /= 4 // arm it early, to leave time for the trigger
 }
 
@@ -40,8 +40,8 @@ func aimSnapshotInstall(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 	f.At /= 4
 }
 
-// AimAtMark returns a function that configures a fault to wait for a coverage point. The fault hits the participant that
-// reaches the point, at one of its first n occurrences.
+// AimAtMark returns a function that configures a fault to wait for a coverage point. The fault hits the participant
+// that reaches the point, at one of its first n occurrences.
 func AimAtMark(m plan.Mark, n int) func(*plan.Roll, *plan.Plan, *plan.Fault) {
 	return func(r *plan.Roll, _ *plan.Plan, f *plan.Fault) {
 		f.On = plan.ThatOne

@@ -11,8 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Upgrades returns the feature that founds the cluster with an earlier release. It must be listed last, because other
-// features set Plan.Newest.
+// Upgrades returns the feature that founds the cluster with an earlier release. It must be listed after every feature
+// that sets Plan.Newest.
 func Upgrades() world.Feature {
 	return world.Feature{Name: "upgrades", Mix: addUpgrade, Marks: []plan.Mark{cluster.ServerUpgraded,
 		cluster.FuzzerBeginsAtOldLevel, cluster.DowngradedWhileWaiting, cluster.LeaderLostWhileWaiting, cluster.BackupBeforeRaiseFailed},
@@ -72,7 +72,8 @@ func Downgrades() world.Feature {
 	}}
 }
 
-// addOlderServerRemoval makes some plans replace or remove their only older server, which must work without upgrading it first.
+// addOlderServerRemoval makes some plans replace or remove their only older server, which must work without upgrading
+// it first.
 func addOlderServerRemoval(p *plan.Plan, r *plan.Roll) {
 	if len(p.Older) == 0 || p.Spares > 0 || p.Voters < 3 || r.UpTo(5) > 0 {
 		return
@@ -84,9 +85,9 @@ func addOlderServerRemoval(p *plan.Plan, r *plan.Roll) {
 		On:   plan.Target(fmt.Sprintf("n%d", p.Older[0]))})
 }
 
-// MinLevelFaults returns the feature that interrupts a new cluster's first raise. Every cluster starts below
-// chat.FloorLevel and raises itself as soon as it has a leader. That takes one commit and is usually over before the
-// first random fault, so these faults are aimed at it.
+// MinLevelFaults returns the feature that interrupts a new cluster while it first raises its feature level. Every
+// cluster starts below chat.FloorLevel and raises the level as soon as it has a leader. That takes one commit and is
+// usually over before the first random fault, so these faults are aimed at it.
 func MinLevelFaults() world.Feature {
 	return world.Feature{Name: "floor faults", Mix: interruptFirstRaise}
 }

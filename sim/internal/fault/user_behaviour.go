@@ -9,8 +9,8 @@ import (
 	"parley/sim/plan"
 )
 
-// valueReuse is a pseudo-fault. Once it is injected, users remember every value in their calls and reuse those values in
-// later calls. See package valuereuse.
+// valueReuse is a pseudo-fault. Once it is injected, users remember every value in their calls and reuse those values
+// in later calls. See package valuereuse.
 const valueReuse plan.FaultKind = "old-values"
 
 // ValueReuse returns the feature that makes users reuse old values. Two plans in three have it.
@@ -67,8 +67,8 @@ func CommandFocus() world.Feature {
 	return feature
 }
 
-// addFocus gives two plans in five a focus. Larger profiles then drop a quarter of the client operations, which makes
-// up for some of the swarm's cost.
+// addFocus makes two plans in five concentrate on one account, room or message. In larger profiles it also drops a
+// quarter of the client operations, to save time for the chat fuzzer in the final phase.
 func addFocus(p *plan.Plan, r *plan.Roll) {
 	if r.UpTo(5) >= 2 {
 		return

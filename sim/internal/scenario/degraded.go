@@ -233,8 +233,8 @@ func (d *degradedScenario) fillDisks() {
 	}
 }
 
-// maxElections is how many terms the cluster may use to adapt to new conditions or to an incident: one for each
-// doubling that a healthy timeout needs to cover an exchange, and some to spare.
+// maxElections is how many terms the cluster may use to adapt to new conditions or to an incident. It allows one term
+// for each time that the election timeout must double to cover the slow round trips, plus spareElections.
 func (d *degradedScenario) maxElections() raft.Term {
 	return spareElections + raft.Term(bits.Len64(uint64(2*d.RoundTripWithSave()/healthyFailover)))
 }
@@ -306,8 +306,9 @@ func (d *degradedScenario) write() string {
 	return d.writeThrough(s)
 }
 
-// ask sets a setting to its current value. It returns nil if the response is late.
-func (d *degradedScenario) ask(s *cluster.Server) *replica.Reply {
+// sendOperatorCommand sets a setting to its current value, which takes a commit but changes nothing. It returns nil if
+// the response is late.
+func (d *degradedScenario) sendOperatorCommand(s *cluster.Server) *replica.Reply {
 	d.awaited = d.w.LastCallID() + 1
 	d.reply = nil
 	set := chat.Set{Name: "max-queue", Value: strconv.Itoa(d.w.Checks.Ledger.Chat.Settings().MaxQueue)}
@@ -325,8 +326,8 @@ func (d *degradedScenario) handleReplies(replies []replica.Reply) {
 	}
 }
 
-// end restores healthy conditions. With Recovery it then cuts the leader off, which must step down and be
-// replaced quickly.
+// end restores healthy conditions. If Degraded.Recovery is set, it then cuts off the leader, which must step down and
+// be replaced quickly.
 func (d *degradedScenario) end() {
 	w := d.w
 	w.RecordScenarioStep("disks and links are healthy again")

@@ -23,8 +23,8 @@ const (
 	longestSilentWrite = 5 * time.Second     // a receiver ignores probes for at least this long while it writes
 )
 
-// stopUntilLagging stops a follower and returns it. It then writes a backlog, or writes until the others have compacted the
-// entries that the follower needs.
+// stopUntilLagging stops a follower and returns it. It then writes a backlog, or writes until the others have compacted
+// the entries that the follower needs.
 func (d *degradedScenario) stopUntilLagging() *cluster.Server {
 	w := d.w
 	lagging := d.follower()

@@ -10,12 +10,12 @@ import (
 )
 
 // Servers adapt to slow disks and links by measuring delays, and those measurements expire. This file checks that a
-// degraded cluster still serves users after it has been slow for longer than it remembers.
+// degraded cluster still serves users after its first measurements have expired.
 
 const degradedLasting plan.Mark = "every server serves after a long slow period"
 
-// prolongConditions keeps the conditions for Degraded.Lasts under light or steady traffic. It then requires writes through every
-// server that is linked with the leader.
+// prolongConditions keeps the conditions for Degraded.Lasts under light or steady traffic. It then requires writes
+// through every server that is linked with the leader.
 func (d *degradedScenario) prolongConditions() {
 	w := d.w
 	if d.Lasts == 0 || w.Failed() {
@@ -57,11 +57,11 @@ func (d *degradedScenario) writeThrough(s *cluster.Server) string {
 	if !s.Up || !w.Open(s.ID, lead.ID) || !w.Open(lead.ID, s.ID) {
 		s = lead
 	}
-	r := d.ask(s)
+	r := d.sendOperatorCommand(s)
 	// Real servers retry this error, and the timeout must have grown by the second attempt.
 	if r != nil && r.Class == session.NotApplied {
 		w.Run(w.Now() + 2*d.WorstRoundTrip())
-		r = d.ask(s)
+		r = d.sendOperatorCommand(s)
 	}
 	return describeReply(s, r)
 }

@@ -30,9 +30,9 @@ func DeposedLeaders() world.Feature {
 	}
 }
 
-// deposeLeader cuts off a leader that has some commands that its successor will commit, and others that no peer received. The
-// old leader learns their outcomes from a snapshot or, in one run of three, from a log that stays shorter than its own.
-// The "answers" and "latency" checkers verify its responses.
+// deposeLeader cuts off a leader that has some commands that its successor will commit, and others that no peer
+// received. The old leader learns their outcomes from a snapshot or, in one run of three, from a log that stays shorter
+// than its own. The "answers" and "latency" checkers verify its responses.
 func deposeLeader(w *world.World) {
 	if !w.CanFailOver() {
 		return

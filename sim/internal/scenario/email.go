@@ -13,8 +13,9 @@ import (
 	"parley/sim/plan"
 )
 
-// EmailEpilogue returns the epilogue for runs with email. The relay fails while a batch is open, the recipient's state
-// changes, and the leader then crashes or is suspended. A faulty relay follows (email_relays.go).
+// EmailEpilogue returns the epilogue for runs with email. The relay fails while emails about missed messages are
+// pending, a recipient's state changes, and the leader then crashes or is paused. The scenarios in email_relays.go
+// follow.
 func EmailEpilogue() *world.Epilogue {
 	return &world.Epilogue{Run: runEmailScenario, Due: func(w *world.World) bool {
 		return slices.ContainsFunc(w.Plan.Ops, func(op plan.Op) bool { return op.Kind == plan.DoEmail })
@@ -102,7 +103,8 @@ func sendMessagesInRing(w *world.World, devices []*chatmodel.Device, senders int
 	commitRequests(w, requests)
 }
 
-// changeOpenBatches adds newer messages, and has one recipient read, mute or pause.
+// changeOpenBatches changes what the pending emails must contain. It sends newer messages, and makes one recipient read
+// the conversation, mute it or pause notifications.
 func changeOpenBatches(w *world.World, devices []*chatmodel.Device, r *plan.Roll) {
 	slices.Reverse(devices)
 	sendMessagesInRing(w, devices, len(devices))

@@ -14,10 +14,10 @@ import (
 	"parley/sim/plan"
 )
 
-// The email epilogue ends with one difficult relay. Nothing else fails meanwhile, so the run can require that every
-// email arrives, and that the queue drains at close to the relay's rate.
+// The email epilogue ends with a mail relay that misbehaves in one way. Nothing else fails meanwhile, so the run can
+// require that every email arrives, and that the queue drains at close to the relay's rate.
 
-// faultyRelay limits the rate or the connections, stalls, or rejects everyone.
+// faultyRelay is a mail relay that limits its rate or its connections, stalls, or rejects every recipient.
 type faultyRelay struct {
 	latency          time.Duration
 	burst            int // emails per period; 0: unlimited
@@ -69,8 +69,8 @@ func (d *faultyRelay) minimumTime(emails int) time.Duration {
 	return least
 }
 
-// position returns how many emails the relay accepted before the one that an entry queued, or -1.
-func (d *faultyRelay) position(entry uint64) int {
+// indexOf returns how many emails the relay accepted before the one that an entry queued, or -1.
+func (d *faultyRelay) indexOf(entry uint64) int {
 	return slices.IndexFunc(d.accepted, func(a acceptedMail) bool { return a.entry == entry })
 }
 
@@ -98,10 +98,11 @@ func runFaultyRelay(w *world.World, devices []*chatmodel.Device, r *plan.Roll) {
 		rejectEveryone(w, d, devices, r)
 		return
 	}
-	drainBatch(w, d, devices[0].Account)
+	requireBatchDrains(w, d, devices[0].Account)
 }
 
-// queueInvitations returns the emails that were queued, which may be none if registration is closed.
+// queueInvitations sends invitations by email and returns those that were queued, which may be none if registration is
+// closed.
 func queueInvitations(w *world.World, count int) []*chatmodel.QueuedEmail {
 	before := len(w.Model().QueuedEmails())
 	for i := range count { // the cluster takes one operator's command at a time
@@ -113,8 +114,8 @@ func queueInvitations(w *world.World, count int) []*chatmodel.QueuedEmail {
 	return slices.Clone(w.Model().QueuedEmails()[before:])
 }
 
-// drainBatch requires a batch to take at most twice the relay's minimum, and a password reset to overtake the batch.
-func drainBatch(w *world.World, d *faultyRelay, a *chatmodel.Account) {
+// requireBatchDrains requires a batch to take at most twice the relay's minimum, and a password reset to overtake the batch.
+func requireBatchDrains(w *world.World, d *faultyRelay, a *chatmodel.Account) {
 	// grace allows for the time until a deferred email is retried, and until an attempt counts as stalled.
 	const grace = 3 * time.Second
 	stalled := min(int(d.stallsFor), 1)
@@ -123,7 +124,7 @@ func drainBatch(w *world.World, d *faultyRelay, a *chatmodel.Account) {
 	began := w.Now()
 	acceptedBefore := len(d.accepted)
 	waiting := func() int {
-		return len(slices.DeleteFunc(slices.Clone(batch), func(l *chatmodel.QueuedEmail) bool { return d.position(l.Entry) >= 0 }))
+		return len(slices.DeleteFunc(slices.Clone(batch), func(l *chatmodel.QueuedEmail) bool { return d.indexOf(l.Entry) >= 0 }))
 	}
 	limit := 2*d.minimumTime(waiting()+1) + grace
 
@@ -141,14 +142,15 @@ func drainBatch(w *world.World, d *faultyRelay, a *chatmodel.Account) {
 	w.Mail.AwaitEmails()
 	requireAccepted(w, d, batch)
 	for _, l := range w.Model().QueuedEmails() {
-		overtaken := d.position(l.Entry) - acceptedBeforeReset
+		overtaken := d.indexOf(l.Entry) - acceptedBeforeReset
 		if l.Link == link && l.Entry != d.stalled && overtaken > replica.MaxMailsInFlight {
 			w.Fail("email", "a password reset waited behind a batch\nthe relay accepted %d other emails first", overtaken)
 		}
 	}
 }
 
-// rejectEveryone requires a relay's temporary mistake to cost no invitation, and to stop no user's emails.
+// rejectEveryone makes the relay reject all recipients for a while. Afterwards, every invitation must arrive and no
+// user's address may be marked as bounced.
 func rejectEveryone(w *world.World, d *faultyRelay, devices []*chatmodel.Device, r *plan.Roll) {
 	w.RecordScenarioStep("the mail relay rejects everyone")
 	d.rejection = []replica.MailOutcome{
@@ -161,7 +163,7 @@ func rejectEveryone(w *world.World, d *faultyRelay, devices []*chatmodel.Device,
 	w.Run(w.Now() + 6*time.Second)
 	began := w.Now()
 	batch := queueInvitations(w, 6)
-	// A relay that says that a mailbox doesn't exist is believed until it has said so of two users, or of a whole batch.
+	// The leader trusts a "no such mailbox" response until the relay has given it for two users, or for a whole batch.
 	isBatch := len(batch) == 6 && w.Now()-began < time.Second/2
 	isObvious := d.rejection != replica.MailBounced || len(d.rejected) > 1 || isBatch
 	w.Run(w.Now() + 3*time.Second)
@@ -217,7 +219,8 @@ func bounceOneUser(w *world.World, devices []*chatmodel.Device) {
 	bouncedBy := clusterTime()
 	lead.AdvanceClock(resumedAfter)
 	w.Run(w.Now() + time.Second)
-	// An address that has failed before waits longer, and the leap is lost if the leader steps down before recording it.
+	// An address that has failed before waits longer, and the leap is lost if the leader steps down before recording
+	// it.
 	isDue := len(failures) == 1 && !all.More && clusterTime()-bouncedBy >= resumedAfter
 	if isDue && !w.RunUntil(time.Minute, func() bool { return !isBounced() }) {
 		w.Fail("email", "an address is still marked as bounced an hour after its first bounce\nit is that of %s", a.Name)
@@ -227,7 +230,7 @@ func bounceOneUser(w *world.World, devices []*chatmodel.Device) {
 
 func requireAccepted(w *world.World, d *faultyRelay, batch []*chatmodel.QueuedEmail) {
 	for _, l := range batch {
-		if !w.Failed() && d.position(l.Entry) < 0 && !w.Atlas.Excused() {
+		if !w.Failed() && d.indexOf(l.Entry) < 0 && !w.Atlas.Excused() {
 			w.Fail("email", "an invitation was lost to a relay that works again\nit is for %s, from entry %d", l.To, l.Entry)
 		}
 	}

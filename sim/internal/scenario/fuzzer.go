@@ -50,11 +50,11 @@ func RunChatFuzzer(w *world.World, commands int) {
 }
 
 // withFuzzer prepares the cluster for the chat fuzzer: it restarts a majority of the voters, and then calls run.
-func withFuzzer(w *world.World, deed string, run func(*fuzzCluster)) {
+func withFuzzer(w *world.World, description string, run func(*fuzzCluster)) {
 	if w.Atlas.Excused() {
 		return
 	}
-	w.RecordScenarioStep("%s", deed)
+	w.RecordScenarioStep("%s", description)
 	knobs := w.Plan.Knobs
 	defer func() { w.Plan.Knobs = knobs }()
 	w.Plan.Knobs = defaultKnobsFrom(&knobs)
@@ -101,8 +101,8 @@ func (c *fuzzCluster) sendRequests(s *cluster.Server, requests []chatfuzz.Reques
 	requests = c.filterByPlan(requests)
 	w := c.w
 	calls := make([]replica.Call, len(requests))
-	typed := make([]cluster.Passwords, len(requests))
-	given := map[chat.DeviceID]uint64{}
+	passwords := make([]cluster.Passwords, len(requests))
+	commandsPerDevice := map[chat.DeviceID]uint64{}
 	if len(requests) == 0 || !s.Up || c.Failed() {
 		return nil, nil
 	}
@@ -123,9 +123,9 @@ func (c *fuzzCluster) sendRequests(s *cluster.Server, requests []chatfuzz.Reques
 		if known := w.Checks.Ledger.Devices[in.Device]; known != nil {
 			in.Through = uint64(len(known.Outcomes))
 		}
-		given[o.Device]++
+		commandsPerDevice[o.Device]++
 		in.Command = o.Command
-		in.DSeq = in.Through + given[o.Device]
+		in.DSeq = in.Through + commandsPerDevice[o.Device]
 		in.Origin = describe.Device(in.Device)
 		if o.Token != (chat.Token{}) {
 			in.Token = session.Token(o.Token)
@@ -133,13 +133,13 @@ func (c *fuzzCluster) sendRequests(s *cluster.Server, requests []chatfuzz.Reques
 			in.Through = 0
 		}
 		in.Secret = w.Plan.Password && check.NeedsSecret(in.Command)
-		typed[i] = w.Pool.PasswordsFor(in, o.Proof)
+		passwords[i] = w.Pool.PasswordsFor(in, o.Proof)
 		if in.Secret {
-			s.SetPasswords(in.Conn, in.ID, typed[i])
+			s.SetPasswords(in.Conn, in.ID, passwords[i])
 		}
 	}
 	s.Take(replica.Calls{List: calls})
-	return calls, typed
+	return calls, passwords
 }
 
 // token returns the token with which a device was first used.
@@ -158,11 +158,11 @@ func (c *fuzzCluster) Commit(requests []chatfuzz.Request, server int, queries []
 	c.w.Overrides.SlowReads = c.r.UpTo(2) == 0
 	c.sendRequests(c.runningServer(server), queries)
 	c.sendRequests(lead, requests)
-	c.await(lead)
+	c.awaitRound(lead)
 }
 
-// await waits for a round's responses, and then checks the state.
-func (c *fuzzCluster) await(lead *cluster.Server) {
+// awaitRound waits for a round's responses, and then checks the state.
+func (c *fuzzCluster) awaitRound(lead *cluster.Server) {
 	w := c.w
 	w.RunUntil(time.Second, func() bool {
 		return !slices.ContainsFunc(w.Checks.Calls[lead.ID], func(open *check.OpenCall) bool { return !open.Stale })
@@ -324,8 +324,8 @@ func defaultKnobsFrom(k *plan.Knobs) plan.Knobs {
 	return plain
 }
 
-// beginFuzzing returns an adapter that draws from the named random stream. The fuzzer sends many calls at once, so servers
-// use production's limits until the caller calls end.
+// beginFuzzing returns an adapter that draws from the named random stream. The fuzzer sends many calls at once, so
+// servers use production's limits until the caller calls end.
 func beginFuzzing(w *world.World, stream string) *fuzzCluster {
 	w.Overrides.ProductionLimits = true
 	return &fuzzCluster{w: w, r: w.Roll(stream, 0)}

@@ -8,7 +8,8 @@ import (
 	"parley/sim/internal/describe"
 )
 
-// move reports whether the next move of kind do is allowed, and returns the argument to use for it.
+// move reports whether the plan allows the fuzzer's next action of kind do, and returns the argument to use for it.
+// Only shrunk plans forbid actions; see world/fuzzer_moves.go.
 func (c *fuzzCluster) move(do string, arg int) (int, bool) {
 	move, isAllowed := c.w.Moves.Next(do, arg, c.r)
 	if !isAllowed {
@@ -32,11 +33,11 @@ func (c *fuzzCluster) BeginSegment(name string, left int) (int, bool) {
 
 func (c *fuzzCluster) PickScenario(drawn int) (int, bool) { return c.move("story", drawn) }
 
-// filterByPlan returns the requests that the plan has not removed. Requests for a feature level are always kept, because the
-// checks rely on that level and could otherwise fail in the same way without a bug.
+// filterByPlan returns the requests that the plan has not removed. Requests for a feature level are always kept,
+// because the checks rely on that level and could otherwise fail in the same way without a bug.
 func (c *fuzzCluster) filterByPlan(requests []chatfuzz.Request) []chatfuzz.Request {
-	isDrill := c.r == nil // a fixed scenario that only uses sendRequests; its requests aren't moves
-	if isDrill || (c.w.Moves.AllowsAll() && c.w.Tape == nil) {
+	isFixedScenario := c.r == nil // it only uses sendRequests, and its requests aren't moves
+	if isFixedScenario || (c.w.Moves.AllowsAll() && c.w.Tape == nil) {
 		return requests
 	}
 	return slices.DeleteFunc(slices.Clone(requests), func(o chatfuzz.Request) bool {

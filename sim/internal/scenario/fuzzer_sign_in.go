@@ -52,7 +52,7 @@ func (c signInCluster) Interrupt(requests []chatfuzz.Request, meanwhile func()) 
 		return
 	}
 	checked := w.SSO.ProofsChecked()
-	calls, typed := c.sendRequests(lead, requests)
+	calls, passwords := c.sendRequests(lead, requests)
 	stage := c.r.UpTo(3)
 	last := lead.Status.Raft.Last.Index
 	w.RunUntil(time.Second, func() bool {
@@ -74,10 +74,10 @@ func (c signInCluster) Interrupt(requests []chatfuzz.Request, meanwhile func()) 
 	for i := range calls {
 		w.AdvanceCallID()
 		calls[i].ID = w.LastCallID()
-		lead.SetPasswords(cluster.ClientlessConn, w.LastCallID(), typed[i])
+		lead.SetPasswords(cluster.ClientlessConn, w.LastCallID(), passwords[i])
 	}
 	lead.Take(replica.Calls{List: calls})
-	c.await(lead)
+	c.awaitRound(lead)
 }
 
 func (c signInCluster) Send(requests ...chatfuzz.Request) {

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// This file implements the epilogue in which package chatfuzz uses a few features heavily. Like the jobs epilogue, it
-// founds a new cluster, so that it has every feature regardless of the plan.
+// This file implements the swarm, an epilogue in which package chatfuzz picks a few features and uses them heavily.
+// Like the epilogue in jobs.go, it founds a new cluster, so that every feature is available regardless of the plan.
 
 // Swarm is a pseudo-fault that ends the run with about Arg commands of this epilogue.
 const Swarm plan.FaultKind = "swarm"
@@ -58,7 +58,8 @@ func RunSwarm(w *world.World, sizes chat.Sizes, complete func(*JobCluster) chatf
 	}
 }
 
-// compareDirectReads checks what the leader's shell would read from its state and its store.
+// compareDirectReads checks the reads that a real server makes directly from its state and its store, without a call to
+// the replica.
 func compareDirectReads(w *world.World) {
 	if s := w.Leader(); s != nil {
 		w.RunUntil(time.Second, func() bool { return s.Disk.Applied == s.Status.Applied })

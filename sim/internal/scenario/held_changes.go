@@ -19,18 +19,18 @@ import (
 	"parley/sim/plan"
 )
 
-// Each stage of a membership change normally lasts for one commit, so other work that counts a quorum almost never
-// finishes within it. This epilogue starts such work first: uploads, and scheduled messages. When the leader appends a
-// configuration, it is partitioned with just too few servers for a quorum, and the work continues on its side. A leader
-// that counts in the wrong configuration then finds a quorum, and the checkers don't.
+// Each stage of a membership change normally lasts for one commit, so other work that needs a quorum almost never
+// finishes within a stage. This epilogue starts such work first: uploads and scheduled messages. When the leader
+// appends a configuration, a partition leaves it just short of a quorum, and the work continues on its side. A leader
+// that counts servers in the wrong configuration then wrongly finds a quorum, which the checkers detect.
 
 // heldChanges is a pseudo-fault that ends the run with this epilogue.
 const heldChanges plan.FaultKind = "held-changes"
 
 const changeHeld plan.Mark = "work continues while a stage of a membership change is held"
 
-// HeldMembershipChanges returns the feature that holds membership changes at one of their stages, with other work in progress.
-// Its epilogue founds a new cluster.
+// HeldMembershipChanges returns the feature that holds membership changes at one of their stages, with other work in
+// progress. Its epilogue founds a new cluster.
 func HeldMembershipChanges() world.Feature {
 	spec := plan.FaultSpec{Kind: heldChanges, Aim: fault.Nobody, ByHand: true, AddedByMutator: true}
 	return world.Feature{
@@ -75,9 +75,9 @@ func runHeldChanges(w *world.World) {
 	w.FoundCluster(jobsPlan(&before, h.r))
 	h.signUp()
 	if w.Plan.Spares > 0 {
-		h.hold(coverage.ConfigAppended, func(f plan.Fault, id raft.ID) { w.Operators.InviteSpareServers(f, id, 1) })
+		h.holdChange(coverage.ConfigAppended, func(f plan.Fault, id raft.ID) { w.Operators.InviteSpareServers(f, id, 1) })
 	}
-	h.hold(coverage.JointAppended, func(f plan.Fault, id raft.ID) { w.Operators.Remove(f, id) })
+	h.holdChange(coverage.JointAppended, func(f plan.Fault, id raft.ID) { w.Operators.Remove(f, id) })
 	w.Files.AwaitFilePlacement()
 	if w.WaitUntilCaughtUp() {
 		w.Checks.Settled()
@@ -92,9 +92,9 @@ func (h *changeHolder) signUp() {
 		{Device: h.device, Command: chat.Signup{Name: client.AccountName(0), Token: chatfuzz.TokenOf(h.device)}}})
 }
 
-// hold makes a change that takes a random voter's vote away, and holds it at one of its stages. first is the change's
-// first stage.
-func (h *changeHolder) hold(first plan.Mark, begin func(plan.Fault, raft.ID)) {
+// holdChange starts a change that removes or replaces a random voter, and partitions the leader at one of its stages.
+// first is the change's first stage.
+func (h *changeHolder) holdChange(first plan.Mark, begin func(plan.Fault, raft.ID)) {
 	w := h.w
 	if !w.WaitUntilCaughtUp() {
 		return

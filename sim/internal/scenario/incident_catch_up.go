@@ -45,21 +45,21 @@ func (n *incident) stopUntilLagging(s *cluster.Server) {
 	keep := w.Plan.Knobs.KeepEntries
 	saveRows := func() { w.Run(w.Now() + time.Duration(w.Plan.Knobs.Effects) + timing.Heartbeat) }
 	w.RecordScenarioStep("n%d is left behind", s.ID)
-	n.write(1+n.r.UpTo(keep), "")
+	n.sendToClient(1+n.r.UpTo(keep), "")
 	saveRows()
 	padding := ""
 	if n.r.UpTo(8) == 0 { // these entries take long to cross a slow link
 		padding = strings.Repeat("x", 4<<10)
 	}
-	n.write(1+n.r.UpTo(keep), padding)
+	n.sendToClient(1+n.r.UpTo(keep), padding)
 	w.Run(w.Now() + timing.Heartbeat/2)
 	s.Crash()
 	w.RunUntil(time.Minute, func() bool { return w.HasNewLeader(s) })
-	n.write(n.r.UpTo(2*keep+2), "")
+	n.sendToClient(n.r.UpTo(2*keep+2), "")
 	saveRows()
 }
 
-// corruptStore loses some of: entries whose rows are saved, an entry whose rows are not, and a row.
+// corruptStore destroys a random combination of applied entries, an entry that is not applied yet, and a row.
 func (n *incident) corruptStore(s *cluster.Server) {
 	d := s.Disk
 	losses := 1 + n.r.UpTo(7)
@@ -144,6 +144,6 @@ func (n *incident) interruptTransfer(receiver *cluster.Server, held *stage) {
 		lead.AdvanceClock(2 * replica.SaveLimit)
 	}
 	w.Run(w.Now() + timing.ElectionBase)
-	n.write(1+n.r.UpTo(2*w.Plan.Knobs.KeepEntries), "")
+	n.sendToClient(1+n.r.UpTo(2*w.Plan.Knobs.KeepEntries), "")
 	w.Run(w.Now() + n.r.Between(timing.ElectionBase, timing.SnapshotRetry+timing.ElectionBase))
 }

@@ -12,19 +12,19 @@ import (
 )
 
 // In this incident, a client's outbox is restored from a backup, so it gives new messages numbers that the device has
-// already used (see core/session/stale_outbox.go). Each new message must be applied once and in order, or be reported as
-// unconfirmed if one of its attempts was lost.
+// already used (see core/session/stale_outbox.go). Each new message must be applied once and in order, or be reported
+// as unconfirmed if one of its attempts was lost.
 
 const outboxCaughtUp plan.Mark = "message from a restored outbox is applied"
 
 func (n *incident) restoreOldOutbox() {
 	w := n.w
 	c := n.client
-	n.submit(1 + n.r.UpTo(3))
+	n.sendFromClient(1 + n.r.UpTo(3))
 	w.Run(w.Now() + n.r.Between(0, timing.Heartbeat/2)) // the backup may contain pending commands
 	backup := c.BackUpOutbox()
 	for range 1 + n.r.UpTo(2) {
-		n.submit(1 + n.r.UpTo(3))
+		n.sendFromClient(1 + n.r.UpTo(3))
 		n.awaitOutbox()
 	}
 	if w.Failed() {
@@ -32,7 +32,7 @@ func (n *incident) restoreOldOutbox() {
 	}
 	w.RecordScenarioStep("the outbox of c%d is restored from a backup", c.Number)
 	c.RestoreOutbox(backup)
-	sent := n.submit(1 + n.r.UpTo(3))
+	sent := n.sendFromClient(1 + n.r.UpTo(3))
 	losesAttempts := n.variant%2 == 0
 	if losesAttempts {
 		c.Later(n.r.Between(0, timing.Heartbeat/5), "hangup", c.HangUp)
@@ -47,8 +47,8 @@ type sentMessage struct {
 	code  string
 }
 
-// submit sends messages concurrently.
-func (n *incident) submit(messages int) (sent []*sentMessage) {
+// sendFromClient sends messages concurrently.
+func (n *incident) sendFromClient(messages int) (sent []*sentMessage) {
 	c := n.client
 	for range messages {
 		send := chat.Send{To: "writer", Body: fmt.Sprint("o", n.r.Next())}

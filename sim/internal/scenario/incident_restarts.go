@@ -7,9 +7,10 @@ import (
 	"parley/core/session"
 )
 
-// In this incident, the followers restart one at a time after a long uptime. A restarted server's counters and clocks begin
-// again, while its peers remember the old ones. Harm from that lasts about as long as the uptime did, which is less than
-// the other phases' deadlines, so this deadline is shorter than the uptime.
+// In this incident, the followers restart one at a time after a long uptime. A restarted server's counters and clocks
+// start from new values, while its peers remember the old ones. A bug here would stall work for about as long as the
+// uptime, which the other phases' deadlines would tolerate. This incident's deadline is therefore shorter than the
+// uptime.
 
 const (
 	longUptime        = 6 * time.Second
@@ -37,7 +38,7 @@ func (n *incident) restartAfterUptime() {
 	if !w.WaitUntilCaughtUp() {
 		return
 	}
-	sent := n.submit(1)[0]
+	sent := n.sendFromClient(1)[0]
 	upload := replica.Reply{Code: "no response"}
 	w.Files.UploadAsOperator(n.victim(), n.r, func(r *replica.Reply) { upload = *r })
 	if !w.RunUntil(afterRestartLimit, func() bool { return sent.code == "" && upload.Class == session.Applied }) {

@@ -37,7 +37,7 @@ func (n *incident) failFeedServer() {
 	hasMoved := func() bool { return c.HasFeed() && c.FeedServer() != s }
 	// A server can keep up for a while, until its buffers are full or its timeouts expire.
 	for until := w.Now() + timing.FeedGracePeriod; !w.Failed() && w.Now() < until && !hasMoved(); {
-		n.write(1, "")
+		n.sendToClient(1, "")
 		w.Run(w.Now() + pace)
 		n.requireEvents(pace, fmt.Sprintf("n%d %s", s.ID, how))
 	}
@@ -92,6 +92,6 @@ func (n *incident) requireEvents(pace time.Duration, failure string) {
 			w.Fail("liveness", "with %s, c%d has not received event %d of its feed, which was committed %v ago\n%s",
 				failure, c.Number, c.Cursor()+1, w.Now()-began, c.DescribeFeed())
 		}
-		n.write(1, "")
+		n.sendToClient(1, "")
 	}
 }

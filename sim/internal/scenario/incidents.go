@@ -116,8 +116,8 @@ func (n *incident) foundCluster() {
 	n.client = addClient(w)
 }
 
-// write sends the client's user some messages through the current leader, without waiting for them.
-func (n *incident) write(messages int, padding string) {
+// sendToClient sends the client's user some messages through the current leader, without waiting for them.
+func (n *incident) sendToClient(messages int, padding string) {
 	lead := n.w.Leader()
 	if lead == nil || lead.Paused {
 		return

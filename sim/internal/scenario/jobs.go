@@ -22,7 +22,7 @@ import (
 	"parley/sim/plan"
 )
 
-// This file implements the last epilogue, in which simulated users from package chatfuzz interfere with background jobs.
+// This file implements an epilogue in which simulated users from package chatfuzz interfere with background jobs.
 // It founds a new, small cluster, which is cheap and has every feature regardless of the plan. jobs_stages.go
 // delays the individual stages of the jobs.
 
@@ -164,7 +164,7 @@ func (c *JobCluster) Download(by chat.DeviceID, id chat.FileID) {
 	}
 }
 
-// Post sends a post without changing its key.
+// Post sends a post with the idempotency key that the fuzzer chose.
 func (c *JobCluster) Post(q replica.Post) { c.Caller(chat.DeviceID{}).PostWithKey(c.r, q) }
 
 // ReplaceLeader restarts the leader.
@@ -247,8 +247,8 @@ func (c *JobCluster) Finish(load func()) {
 	c.laggard = nil
 }
 
-// describeUnfinishedJob describes any work still pending for the entries up to goal, and names the responsible checker. text is
-// empty if nothing is pending.
+// describeUnfinishedJob describes any work still pending for the entries up to goal, and names the responsible checker.
+// text is empty if nothing is pending.
 func describeUnfinishedJob(w *world.World, goal uint64) (checker, text string) {
 	for _, s := range w.Standing() {
 		if s.Status.Applied < raft.Index(goal) {

@@ -59,7 +59,7 @@ func runNotificationScenarios(w *world.World) {
 func editAfterFailure(w *world.World, devices []*chatmodel.Device) {
 	requestTestNotifications(w, devices[0], 3, time.Millisecond) // the later requests join the first
 	w.RecordScenarioStep("all push services fail for a moment")
-	writeToAll(w, devices[:1], 1)
+	messageSubscribers(w, devices[:1], 1)
 	w.Push.SetOutage(service.PushServiceOutage{Mode: service.PushFails,
 		Until: w.Now() + 1400*time.Millisecond, SurvivesHealing: true})
 	w.Run(w.Now() + 1400*time.Millisecond)
@@ -85,7 +85,7 @@ func hangOneService(w *world.World, devices []*chatmodel.Device) {
 	w.RecordScenarioStep("one push service never answers")
 	w.Push.SetOutage(service.PushServiceOutage{Host: host, Mode: service.PushHangs,
 		Until: w.Now() + time.Hour, SurvivesHealing: true})
-	writeToAll(w, devices, 1)
+	messageSubscribers(w, devices, 1)
 	w.Push.AwaitNotifications(notificationLimit, w.Model().PushService("https://"+host+"/", chatmodel.Now).Name,
 		"it was written, with only a different push service hanging")
 }
@@ -93,7 +93,7 @@ func hangOneService(w *world.World, devices []*chatmodel.Device) {
 // killBeforeNotifying crashes the leader with notifications pending. In half of the runs, it sends more messages than a
 // conversation keeps alerts for.
 func killBeforeNotifying(w *world.World, devices []*chatmodel.Device) {
-	writeToAll(w, devices[:1], 1+int(w.Plan.Seed%2)*17)
+	messageSubscribers(w, devices[:1], 1+int(w.Plan.Seed%2)*17)
 	if !w.Failed() {
 		w.RecordScenarioStep("the push service is back, and the leader dies")
 		w.Push.EndOutages()
@@ -111,7 +111,7 @@ func pauseBeforeNotifying(w *world.World, devices []*chatmodel.Device) {
 			Command: chat.SetNotify{Parts: chat.NotifyText, Settings: chat.NotifySettings{HideText: true}}})
 	}
 	commitRequests(w, requests)
-	writeToAll(w, devices[:1], 1)
+	messageSubscribers(w, devices[:1], 1)
 	if !w.Failed() {
 		nap := time.Duration(2+w.Plan.Seed%4) * time.Second / 2
 		w.RecordScenarioStep("the leader oversleeps")
@@ -140,8 +140,8 @@ func subscribeDevices(w *world.World) (devices []*chatmodel.Device) {
 	return devices
 }
 
-// writeToAll makes each device send the given number of messages to the accounts of the last four subscriptions.
-func writeToAll(w *world.World, devices []*chatmodel.Device, messages int) {
+// messageSubscribers makes each device send the given number of messages to the accounts of the last four subscriptions.
+func messageSubscribers(w *world.World, devices []*chatmodel.Device, messages int) {
 	var requests []chatfuzz.Request
 	for _, from := range devices {
 		list := w.Model().Subscriptions()
@@ -170,10 +170,10 @@ func failOneEndpoint(w *world.World, devices []*chatmodel.Device) {
 	w.Mark(fault.EndpointOutageTested, "")
 	w.Push.SetOutage(service.PushServiceOutage{Endpoint: sub.Endpoint, Mode: service.PushFails,
 		Until: w.Now() + time.Hour, SurvivesHealing: true})
-	writeToAll(w, devices[1:], 1)
+	messageSubscribers(w, devices[1:], 1)
 	w.Run(w.Now() + untilLongPause)
 	requestTestNotifications(w, devices[0], 4, 100*time.Millisecond) // more than a server allows
-	writeToAll(w, devices[:2], 1)
+	messageSubscribers(w, devices[:2], 1)
 	w.Push.AwaitNotifications(notificationLimit, sub.Endpoint, "it was written, with only a different endpoint failing")
 	w.Push.EndOutages()
 	w.Push.AwaitNotifications(longestPause+notificationLimit, "", "the endpoint recovered")

@@ -10,15 +10,16 @@ import (
 	"parley/sim/plan"
 )
 
-// repeatedRestores is a pseudo-fault that ends the run with a scenario from package restores. Arg is the scenario's seed.
+// repeatedRestores is a pseudo-fault that ends the run with a scenario from package restores. Arg is the scenario's
+// seed.
 const repeatedRestores plan.FaultKind = "rough-restores"
 
 // opsPerRepeatedRestores is the average number of planned operations per scenario. It keeps the scenarios below 2% of
 // total run time.
 const opsPerRepeatedRestores = 600
 
-// RepeatedRestores returns the feature that takes devices through several restores and rollbacks while old servers still
-// respond.
+// RepeatedRestores returns the feature that takes devices through several restores and rollbacks while old servers
+// still respond.
 func RepeatedRestores() world.Feature {
 	isRough := func(f plan.Fault) bool { return f.Kind == repeatedRestores }
 	return world.Feature{

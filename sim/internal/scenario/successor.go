@@ -10,10 +10,10 @@ import (
 	"parley/sim/plan"
 )
 
-// This file runs scenarios in which a second cluster is created from this cluster's data and contacts its servers. Each
-// scenario knows how the second cluster was created, and therefore whether the old servers must stop permanently or
-// keep running. The old servers are the run's real replicas. The second cluster is simulated only by its calls and its
-// unsigned proof.
+// This file runs scenarios in which a second cluster is created from this cluster's data and contacts its servers. The
+// old servers must stop permanently if that cluster replaces them (a successor), and keep running if it is only a test
+// restore or a clone. Each scenario knows which applies. The old servers are the run's real replicas. Of the second
+// cluster, only its calls and the proof of its origin are simulated, without a signature.
 
 // Successor is a pseudo-fault that ends the run with these scenarios. Arg selects the first one.
 const Successor plan.FaultKind = "successor"
@@ -56,7 +56,7 @@ type successorScenario struct {
 	servers     []*oldServer // in a random order
 	signer      *oldServer   // servers[0], whose data the other cluster is created from
 	proof       successor.Proof
-	address     *oldServer // the server whose address the other cluster has taken, or nil
+	displaced   *oldServer // the server whose address the other cluster has taken, or nil
 
 	replaced bool // the other cluster is now a successor, so old servers may stop and must not start serving
 }
@@ -97,8 +97,8 @@ func runSuccessorScenarios(w *world.World, first uint64) {
 	}
 }
 
-// newSuccessorScenario shuts down all servers and returns a scenario in which they have seen no other cluster. The proof
-// initially describes a restored backup.
+// newSuccessorScenario shuts down all servers and returns a scenario in which they have seen no other cluster. The
+// proof initially describes a restored backup.
 func newSuccessorScenario(w *world.World, story string, r *plan.Roll) *successorScenario {
 	w.ShutDown()
 	sc := &successorScenario{w: w, roll: r, description: story}
@@ -154,8 +154,8 @@ func (sc *successorScenario) restoreBesideMinority() {
 
 // ---- Scenarios in which the servers must not stop.
 
-// testRestoreAtAddress starts a test restore at a member's address, possibly during an election. One server first sees it
-// after restarting, and then all servers restart.
+// testRestoreAtAddress starts a test restore at a member's address, possibly during an election. One server first sees
+// it after restarting, and then all servers restart.
 func (sc *successorScenario) testRestoreAtAddress() {
 	sc.wait(time.Second, 2*time.Second)
 	sc.signer.crash()
@@ -248,7 +248,7 @@ func (sc *successorScenario) restart(servers []*oldServer) {
 func (sc *successorScenario) startOtherCluster(atAddress bool) {
 	sc.w.RecordScenarioStep("the other cluster starts, made of the data of n%d (at its address: %t)", sc.proof.Signer, atAddress)
 	if atAddress {
-		sc.address = sc.signer
+		sc.displaced = sc.signer
 	}
 	for _, o := range sc.servers {
 		sc.call(o, sc.roll.Between(0, successor.ContactInterval))
@@ -266,14 +266,14 @@ func (sc *successorScenario) call(o *oldServer, after time.Duration) {
 
 // ---- Checks.
 
-func (sc *successorScenario) checkStop(o *oldServer) {
+func (sc *successorScenario) checkMayStop(o *oldServer) {
 	sc.w.Mark(StoppedForSuccessor, o.server.Name)
 	if !sc.replaced {
 		sc.w.Fail("restore", "n%d halted permanently, but should have kept running: %s", o.server.ID, sc.description)
 	}
 }
 
-func (sc *successorScenario) checkBegin(o *oldServer) {
+func (sc *successorScenario) checkMayServe(o *oldServer) {
 	if sc.replaced {
 		sc.w.Fail("restore", "n%d started serving, although it can reach the restored cluster that replaces it: %s",
 			o.server.ID, sc.description)

@@ -16,7 +16,7 @@ type oldServer struct {
 	server    *cluster.Server
 	scenario  *successorScenario
 	machine   *successor.Machine // nil while the server is down
-	asking    map[raft.ID]bool   // the peers to which a probe is in flight
+	probing   map[raft.ID]bool   // the peers to which a probe is in flight
 	dismissed []string           // clusters recognised as test restores; survives a crash
 
 	silent              bool // its host is gone, so calls to it time out
@@ -30,7 +30,7 @@ const (
 
 func (o *oldServer) start() {
 	o.machine = successor.New(successor.Config{Cluster: oldCluster, Self: o.server.ID, Dismissed: o.dismissed})
-	o.asking = map[raft.ID]bool{}
+	o.probing = map[raft.ID]bool{}
 	o.tick()
 }
 
@@ -57,12 +57,12 @@ func (o *oldServer) step(in successor.Input) (out successor.Output) {
 		o.dismissed = append(o.dismissed, sc.proof.NewCluster)
 	}
 	if out.MayConnect {
-		sc.checkBegin(o)
+		sc.checkMayServe(o)
 		o.server.Start()
 	}
 	if out.Stop {
 		sc.w.Say(tape.Node(o.server.ID), "stops for good")
-		sc.checkStop(o)
+		sc.checkMayStop(o)
 		o.crash()
 		for _, peer := range o.peers() {
 			peer.later(sc.delay(), func() { peer.handleProof(true, func() {}) })
@@ -84,7 +84,7 @@ func (o *oldServer) tick() {
 			o.step(successor.LeaderStatus{Known: s.Machine.Role().Leader != 0})
 		}
 		for _, p := range peers {
-			if !(s.Up && p.server.Up) && !o.asking[p.server.ID] {
+			if !(s.Up && p.server.Up) && !o.probing[p.server.ID] {
 				o.probePeer(p)
 			}
 		}
@@ -96,12 +96,12 @@ func (o *oldServer) tick() {
 func (o *oldServer) probePeer(p *oldServer) {
 	met := successor.ProbeResult{Member: p.server.ID}
 	done := func() {
-		o.asking[met.Member] = false
+		o.probing[met.Member] = false
 		o.step(met)
 	}
-	o.asking[met.Member] = true
+	o.probing[met.Member] = true
 	o.later(p.answerDelay(), func() {
-		if o.scenario.address == p && !o.cutOffFromSuccessor {
+		if o.scenario.displaced == p && !o.cutOffFromSuccessor {
 			o.handleProof(true, done)
 			return
 		}
@@ -113,7 +113,7 @@ func (o *oldServer) probePeer(p *oldServer) {
 }
 
 func (o *oldServer) answerDelay() time.Duration {
-	if o.silent && o.scenario.address != o {
+	if o.silent && o.scenario.displaced != o {
 		return probeTimeout
 	}
 	return o.scenario.delay()

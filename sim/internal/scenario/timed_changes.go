@@ -17,8 +17,8 @@ import (
 	"parley/sim/plan"
 )
 
-// TimedMembershipChanges returns the feature that ends a run with a few membership changes, on a reliable network and with
-// concurrent writes. There are no other faults, so the "liveness" checker can bound the cost of each change:
+// TimedMembershipChanges returns the feature that ends a run with a few membership changes, on a reliable network and
+// with concurrent writes. There are no other faults, so the "liveness" checker can bound the cost of each change:
 //
 //   - It causes one election if the leader is removed or transfers leadership, and otherwise none.
 //   - Neither writes nor the joint configuration wait for a timer.
@@ -82,8 +82,8 @@ func timeChanges(w *world.World) {
 	}
 }
 
-// ensureSignedInDevice signs up a new client if no device is open, which happens after months of cluster time. The timed writes
-// need a device.
+// ensureSignedInDevice signs up a new client if no device is open, which happens after months of cluster time. The
+// timed writes need a device.
 func ensureSignedInDevice(w *world.World) {
 	if len(w.Checks.Ledger.SignedInDevices(0)) > 0 || !w.WaitUntilCaughtUp() {
 		return

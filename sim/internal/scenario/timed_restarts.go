@@ -12,9 +12,10 @@ import (
 	"parley/sim/plan"
 )
 
-// A restart while other servers are silent must pause writes only as long as docs/reference/failures.md says, and a
-// shorter pause must not cost a rollback its protection. The waits involved outlast the faults of a plan, so some runs
-// end with these scenarios, on a plain network and with production's limits. Only the minute of silence is shortened.
+// A restart while other servers are silent may pause writes only as long as docs/reference/failures.md says, and
+// skipping that wait must not let a disk rollback go undetected. The waits outlast the faults of a plan, so some runs
+// end with these scenarios, on a reliable network and with production's limits. Only the minute after which a silent
+// voter counts as absent is shortened.
 
 const (
 	restartSkippedWait   plan.Mark = "restart skips the wait for a long-absent voter"
@@ -205,7 +206,8 @@ func rollBackAfterSilence(w *world.World, r *plan.Roll) {
 	requireCommit(w, slowResume, "all links were restored after a rollback")
 }
 
-// allowIgnoring counts the links from the ignored servers to the pledgers as faulty until a pledge made now expires.
+// allowIgnoring tells the checkers to treat the links from the ignored servers to the pledgers as faulty for a while. A
+// pledge is a time-limited promise to ignore absent voters (see core/replica/rejoin_absent_voters.go).
 func allowIgnoring(w *world.World, ignored []*cluster.Server, pledgers ...*cluster.Server) {
 	for _, from := range ignored {
 		for _, to := range pledgers {
@@ -214,8 +216,8 @@ func allowIgnoring(w *world.World, ignored []*cluster.Server, pledgers ...*clust
 	}
 }
 
-// swapStoppedServers stops the largest minority of the voters for a long time, and starts it just after stopping as many
-// others. The machines refuse connections meanwhile, so no pledge may delay the returning voters.
+// swapStoppedServers stops the largest minority of the voters for a long time, and starts it just after stopping as
+// many others. The machines refuse connections meanwhile, so no pledge may delay the returning voters.
 func swapStoppedServers(w *world.World, r *plan.Roll) {
 	voters := shuffleServers(r, w.Voting(w.Members()))
 	minority := (len(voters) - 1) / 2
@@ -267,7 +269,7 @@ func awaitCommit(w *world.World, limit time.Duration) (took time.Duration, commi
 	return w.Now() - began, committed
 }
 
-// SetCut cuts or restores the links between two groups, in both directions.
+// setCut cuts or restores the links between two groups, in both directions.
 func setCut(w *world.World, some, others []*cluster.Server, cut bool) {
 	for _, a := range some {
 		for _, b := range others {

@@ -9,7 +9,7 @@ import (
 	"parley/sim/plan"
 )
 
-// searchFeature defines the search operation. Package world replaces the real search index with the worst possible one.
+// searchFeature defines the search operation. Package cluster replaces the real search index with the worst possible one.
 
 func searchFeature() world.Feature {
 	return world.Feature{

@@ -18,8 +18,8 @@ import (
 
 // This file runs the convergence phase, and enforces the deadlines by which all outstanding work must finish.
 
-// corruptionGracePeriod is how long corruption must seem to exceed what the cluster tolerates before the final checks are
-// skipped. It allows for repairs and two digest comparisons, after which the checks may apply again.
+// corruptionGracePeriod is how long corruption must seem to exceed what the cluster tolerates before the final checks
+// are skipped. It allows for repairs and two digest comparisons, after which the checks may apply again.
 const corruptionGracePeriod = 12 * time.Second
 
 // Recover runs the convergence phase: it heals all faults and requires all outstanding work to finish.
@@ -44,12 +44,12 @@ func (w *World) Recover() {
 	w.awaitDueScheduledItems()
 	if !w.RunUntil(60*time.Second, func() bool { return w.describeLaggard() == "" }) {
 		w.Fail("liveness", "the cluster has not caught up a minute after the last command: %s", w.describeLaggard())
-		if !w.Failed() { // that checker is disabled, so the audits must find what has not arrived
+		if !w.Failed() { // "liveness" is disabled, so let the history's audits report the missing events
 			w.History.Phase("drained")
 		}
 		return
 	}
-	if w.Atlas.Excused() { // corruption exceeded what the cluster tolerates, so nothing has to drain
+	if w.Atlas.Excused() { // corruption exceeded what the cluster tolerates, so outstanding work need not finish
 		w.Mark(coverage.BeyondExcused, "")
 		return
 	}
@@ -79,34 +79,35 @@ const (
 	idleLimit  = 30 * time.Second
 )
 
-// awaitClients runs until all clients have finished. It returns false if they are stuck.
+// awaitClients runs until all clients have finished. It returns false if they are stuck, which means that no client has
+// progressed for idleLimit while the servers were idle too, or for stuckLimit in any case.
 func (w *World) awaitClients() bool {
-	healed := raft.Index(len(w.Checks.Log))
+	logEndAtHeal := raft.Index(len(w.Checks.Log))
 	done := w.Pool.Done()
-	applied := w.AppliedUpTo(healed)
-	doneAt := w.Now()
-	movedAt := w.Now()
-	next := w.Now()
+	applied := w.AppliedUpTo(logEndAtHeal)
+	clientProgressAt := w.Now()
+	otherProgressAt := w.Now()
+	nextCheckAt := w.Now()
 	stuck := func() bool {
-		if w.Now() < next {
+		if w.Now() < nextCheckAt {
 			return false
 		}
-		next = w.Now() + time.Second
+		nextCheckAt = w.Now() + time.Second
 		if now := w.Pool.Done(); now != done {
 			done = now
-			doneAt = w.Now()
+			clientProgressAt = w.Now()
 		}
 		resting := slices.ContainsFunc(w.Pool.Clients, func(c *client.Client) bool { return c.IsResting() })
 		saving := slices.ContainsFunc(w.Servers, (*cluster.Server).SavesSlowly)
-		if now := w.AppliedUpTo(healed); now > applied || resting || saving {
+		if now := w.AppliedUpTo(logEndAtHeal); now > applied || resting || saving {
 			applied = max(applied, now)
-			movedAt = w.Now()
+			otherProgressAt = w.Now()
 		}
 		limit := stuckLimit
 		if resting { // a handwritten plan may have a long pause
 			limit *= 2
 		}
-		return w.Now()-doneAt > limit || w.Now()-max(doneAt, movedAt, w.LastClientDelay()) > idleLimit
+		return w.Now()-clientProgressAt > limit || w.Now()-max(clientProgressAt, otherProgressAt, w.LastClientDelay()) > idleLimit
 	}
 	return w.RunUntil(time.Duration(plan.MaxChaos), func() bool { return w.Pool.AllClientsFinished() || stuck() }) &&
 		w.Pool.AllClientsFinished()
@@ -159,8 +160,8 @@ func (w *World) FinishChanges() {
 // changeLimit is the time allowed for all pending changes once a majority is healthy.
 const changeLimit = time.Minute
 
-// AwaitNotificationsAndEmails waits for pending notifications and emails. The limit allows for the push delay, a hung request,
-// a stale wall-clock reading and the backoff.
+// AwaitNotificationsAndEmails waits for pending notifications and emails. The limit allows for the push delay, a hung
+// request, a stale wall-clock reading and the backoff.
 func (w *World) AwaitNotificationsAndEmails() {
 	if w.Push.Enabled() && !w.Failed() {
 		w.Push.AwaitNotifications(time.Minute+min(w.Now(), service.LongestRetryPause), "", "all faults healed")
@@ -200,20 +201,21 @@ const (
 	FailoverLimit = 2*DeliveryLimit + 3*timing.ElectionBase + timing.PreferWithin
 )
 
-// AwaitScheduledItems runs until no scheduled message or reminder is due within the given time and all authors have been
-// notified. Each must be handled within limit, counted from when it is due and the previous one is done.
+// AwaitScheduledItems runs until no scheduled message or reminder is due within the given time and all authors have
+// been notified. Each item must be handled within limit, counted from when it is due and the previous item is done.
+// since names the preceding event, for the failure message.
 func (w *World) AwaitScheduledItems(within, limit time.Duration, since string) {
 	const pace = 20 * time.Millisecond
 	m := w.Model()
-	var waits *chatmodel.ScheduledItem
+	var awaited *chatmodel.ScheduledItem
 	for began := w.Now(); !w.Failed() && !w.Atlas.Excused(); w.Run(w.Now() + pace) {
 		w.Checks.Looked("later")
 		date := w.Checks.MajorityDate()
 		switch due := m.NextDueItem(date); {
 		case m.NextDueItem(date+within.Milliseconds()) == nil:
 			return
-		case due == nil || due != waits:
-			waits = due
+		case due == nil || due != awaited:
+			awaited = due
 			began = w.Now()
 		case w.Now()-began > limit:
 			w.Fail("later",
@@ -224,8 +226,8 @@ func (w *World) AwaitScheduledItems(within, limit time.Duration, since string) {
 	}
 }
 
-// awaitDueScheduledItems waits for the scheduled messages and reminders that are due. It runs before the clients' final reads, so
-// that those see every message.
+// awaitDueScheduledItems waits for the scheduled messages and reminders that are due. It runs before the clients' final
+// reads, so that those see every message.
 func (w *World) awaitDueScheduledItems() {
 	if w.Model().UsesScheduler() {
 		w.AwaitScheduledItems(3*time.Second, ScheduledItemLimit, "all faults healed")

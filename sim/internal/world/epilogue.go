@@ -8,8 +8,9 @@ import (
 	"parley/sim/plan"
 )
 
-// Epilogue runs the last phase, after the clients have finished: each scenario that is due. All checkers stay active.
-// The linearizability check gets a separate history for each log, which the servers record.
+// Epilogue runs the final phase, which consists of every scenario that is due. All checkers stay active. The clients'
+// history is already closed, so the servers record the calls instead, in a new history whenever a scenario replaces the
+// log.
 func (w *World) Epilogue() {
 	var first, rest []*Epilogue
 	for _, f := range w.features {
@@ -40,14 +41,14 @@ func (w *World) Epilogue() {
 	w.endRecording()
 }
 
-// RecordScenarioStep records the epilogue's next action for failure reports and timelines, which show it as a fault without an
-// ID.
+// RecordScenarioStep records the epilogue's next action for failure reports and timelines, which show it as a fault
+// without an ID.
 func (w *World) RecordScenarioStep(format string, args ...any) {
 	w.BeginStep("epilogue", -1)
 	w.RecordFault(plan.Fault{Kind: plan.FaultKind(fmt.Sprintf(format, args...))})
 }
 
-// FoundCluster switches to plan p and starts its servers on empty disks.
+// FoundCluster replaces the cluster with a new one that follows plan p, and starts its servers on empty disks.
 func (w *World) FoundCluster(p plan.Plan) {
 	w.SwitchPlan(p)
 	w.Files.Reset()
@@ -88,5 +89,5 @@ func (w *World) endRecording() {
 	}
 	h := epilogueHistory{calls: r.CallCount(), logGeneration: w.logGeneration}
 	h.History = r.Finish(w.Checks)
-	w.epilogues = append(w.epilogues, h)
+	w.epilogueHistories = append(w.epilogueHistories, h)
 }

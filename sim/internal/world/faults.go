@@ -9,8 +9,8 @@ import (
 	"parley/sim/plan"
 )
 
-// Strike resolves a fault's target, such as "the leader", to a specific participant and injects the
-// fault. It records the resolved fault, so that the run can be replayed with fixed targets and times.
+// Strike is called when a fault's time or trigger has come. It resolves the target, such as "the leader", to a specific
+// server or client and injects the fault. If no participant matches, the fault is skipped.
 func (w *World) Strike(f plan.Fault) {
 	on, ok := w.Resolve(f.On)
 	if kind, n := on.Place(); !ok || (kind == 'n' && (n > len(w.Servers) || w.Servers[n-1].Halted == cluster.NotJoined)) {
@@ -45,12 +45,13 @@ func (w *World) uninjectedKinds() []plan.FaultKind {
 func (w *World) InjectFault(f plan.Fault) {
 	w.Stats.Faults[f.Kind]++
 	w.History.Fault(f)
-	told := w.RecordFault(f)
-	refused := w.Stats.Marks[coverage.DamageForbidden]
-	scars := w.countCorruptions()
-	w.faultHandlers[f.Kind].do(w, f)
-	if told >= 0 && w.Stats.Marks[coverage.DamageForbidden] == refused {
-		w.Tape.Facts[told].Lasting = w.faultHandlers[f.Kind].lasting || w.countCorruptions() > scars
+	factIndex := w.RecordFault(f)
+	skippedBefore := w.Stats.Marks[coverage.DamageForbidden]
+	corruptionsBefore := w.countCorruptions()
+	w.faultHandlers[f.Kind].inject(w, f)
+	// Failure reports need to know whether the effect outlasts the fault. Skipped corruption has no effect.
+	if factIndex >= 0 && w.Stats.Marks[coverage.DamageForbidden] == skippedBefore {
+		w.Tape.Facts[factIndex].Lasting = w.faultHandlers[f.Kind].lasting || w.countCorruptions() > corruptionsBefore
 	}
 }
 
@@ -69,5 +70,6 @@ func (w *World) Heal() {
 	w.History.Phase("healed")
 }
 
-// Pinned returns the faults that were injected, with their resolved targets and times.
+// Pinned returns the faults that were injected, with each role and trigger replaced by the actual target and time. A
+// plan with these faults replays the run, and its targets stay the same while it is being shrunk.
 func (w *World) Pinned() []plan.Fault { return w.pinned }

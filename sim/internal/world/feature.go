@@ -11,14 +11,15 @@ import (
 	"parley/sim/plan"
 )
 
-// Feature is one part of the simulation: client operations, faults or both. Each is declared in its own file and listed
-// in workload/list.go. Only Name is required.
+// Feature is one part of the simulation: client operations, faults, a final scenario, or a combination of these. Each
+// feature is listed in workload/list.go. Only Name is required.
 type Feature struct {
 	Name   string
 	Ops    []Operation
 	Faults []FaultType
 	Marks  []plan.Mark // the coverage points that the feature's file declares
-	// Mix adds the feature's operations to some generated plans. Its random values depend only on the seed and Name.
+	// Mix edits each generated plan, usually to add the feature's operations or faults to some of them. Its random
+	// values depend only on the seed and Name.
 	Mix func(*plan.Plan, *plan.Roll)
 	// FinalReads returns the queries with which a client reads back the feature's data after all faults have healed.
 	FinalReads func(*client.Client) []replica.Query
@@ -40,7 +41,7 @@ type FaultType struct {
 
 // Epilogue is a scenario at the end of a run, after the history is complete and the clients have stopped.
 type Epilogue struct {
-	Due func(*World) bool
+	Due func(*World) bool // reports whether this run includes the scenario
 	Run func(*World)
 	// First makes the scenario precede those without it, regardless of the order of the features.
 	First bool
@@ -64,11 +65,10 @@ func CatalogOf(features []Feature) plan.Catalog {
 	return c
 }
 
-// faultHandler injects one kind of faultType. targetKind says whether the fault hits a server, a client or nobody, as
-// returned by Target.Place.
+// faultHandler injects one kind of fault.
 type faultHandler struct {
-	do         func(*World, plan.Fault)
-	targetKind byte
+	inject     func(*World, plan.Fault)
+	targetKind byte // 'n' for a server, 'c' for a client or 0 for no target, as in Target.Place
 	lasting    bool // the effect remains after the fault phase
 }
 
@@ -83,7 +83,7 @@ func operationsOf(features []Feature) map[plan.OpKind]func(*client.Client, *plan
 	return ops
 }
 
-// faultHandlersOf returns the handler for each kind of faultType.
+// faultHandlersOf returns the handler for each kind of fault.
 func faultHandlersOf(features []Feature, p *plan.Plan) map[plan.FaultKind]faultHandler {
 	handlers := map[plan.FaultKind]faultHandler{}
 	for _, f := range features {

@@ -2,36 +2,36 @@ package world
 
 import "parley/sim/plan"
 
-// fuzzMoves makes the actions of package chatfuzz shrinkable. A recording lists the moves that were made, and a plan that
-// lists moves allows only those.
+// fuzzMoves lets the shrinker remove individual actions (moves) of package chatfuzz. A recorded run lists the moves
+// that it made. The shrinker puts a subset into the plan, and the next run skips all other moves.
 type fuzzMoves struct {
-	listed  map[moveName]plan.Move // if empty, all moves are allowed
-	segment string
-	made    map[string]int // the number of moves in this turn, by kind
+	listed      map[moveKey]plan.Move // if empty, all moves are allowed
+	segment     string
+	countByKind map[string]int // the number of moves in this segment, by kind
 }
 
-type moveName struct {
+type moveKey struct {
 	segment, do string
 	nth         int
 }
 
 func newFuzzMoves(list []plan.Move) fuzzMoves {
-	m := fuzzMoves{listed: map[moveName]plan.Move{}, made: map[string]int{}}
+	m := fuzzMoves{listed: map[moveKey]plan.Move{}, countByKind: map[string]int{}}
 	for _, move := range list {
-		m.listed[moveName{move.Segment, move.Do, move.Nth}] = move
+		m.listed[moveKey{move.Segment, move.Do, move.Nth}] = move
 	}
 	return m
 }
 
-// Next returns the next move of kind do, and whether the plan allows it. For a listed move, it also resumes r where the
-// recorded run was.
+// Next returns the next move of kind do, and whether the plan allows it. For a listed move, it also sets r to its
+// recorded position, so that skipped moves don't change this move's random values.
 func (m *fuzzMoves) Next(do string, arg int, r *plan.Roll) (move plan.Move, isAllowed bool) {
-	move = plan.Move{Segment: m.segment, Do: do, Nth: m.made[do], RandomOffset: r.Offset(), Arg: arg}
-	m.made[do]++
+	move = plan.Move{Segment: m.segment, Do: do, Nth: m.countByKind[do], RandomOffset: r.Offset(), Arg: arg}
+	m.countByKind[do]++
 	if m.AllowsAll() {
 		return move, true
 	}
-	move, isAllowed = m.listed[moveName{m.segment, do, move.Nth}]
+	move, isAllowed = m.listed[moveKey{m.segment, do, move.Nth}]
 	if isAllowed {
 		r.SetOffset(move.RandomOffset)
 	}
@@ -41,7 +41,7 @@ func (m *fuzzMoves) Next(do string, arg int, r *plan.Roll) (move plan.Move, isAl
 // BeginSegment restarts the numbering of moves.
 func (m *fuzzMoves) BeginSegment(name string) {
 	m.segment = name
-	clear(m.made)
+	clear(m.countByKind)
 }
 
 // AllowsAll reports whether the plan lists no moves.

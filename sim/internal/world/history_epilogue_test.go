@@ -32,10 +32,10 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 	t.Parallel()
 	w := runWithFuzzer(t, plan.Fault{ID: 4, Kind: plan.BackupRestore, On: "n1", At: plan.Span(2 * time.Second)},
 		plan.Fault{ID: 5, Kind: plan.ClusterRollback, On: "n1"})
-	if w.checkEpilogueHistories() != nil || len(w.epilogues) != 2 {
-		t.Fatalf("%d histories, failure %v", len(w.epilogues), w.Failure())
+	if w.checkEpilogueHistories() != nil || len(w.epilogueHistories) != 2 {
+		t.Fatalf("%d histories, failure %v", len(w.epilogueHistories), w.Failure())
 	}
-	for n, h := range w.epilogues {
+	for n, h := range w.epilogueHistories {
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
 			var send *lin.Event
 			for i := range h.Events {

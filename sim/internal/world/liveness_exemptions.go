@@ -10,8 +10,9 @@ import (
 	"parley/sim/plan"
 )
 
-// The following functions are exemptions from the healthy majority's liveness guarantees. Each describes a verifiable
-// fact about the run and the server responsible, or returns "" if it doesn't apply.
+// During a liveness phase, some servers (exiles) stay faulty, and the healthy majority must make progress without them.
+// This file has the cases in which an exile may still delay that majority. The functions that return a string describe
+// the cause and the server responsible, or return "" if the exemption doesn't apply.
 
 // lastCopyOutside applies if the only remaining copies of committed entry i are on exiles.
 func (w *World) lastCopyOutside(i raft.Index) string {
@@ -52,8 +53,9 @@ func (w *World) heirOutside() string {
 	return ""
 }
 
-// moveFarOffLeader acts as the operator if a leader keeps its term after its own links have become slow, which the manual
-// allows. A far-off server that wins an election gets no such help, because it must hand over by itself.
+// moveFarOffLeader acts as an operator who asks the leader to resign if it keeps its term after its own links have
+// become slow (plan.FarOff). The manual allows a leader to do so. A slow server that wins a later election gets no such
+// help, because it must transfer leadership automatically.
 func (w *World) moveFarOffLeader() {
 	lead := w.Leader()
 	if lead == nil || w.Exiles.FailureOf(lead.ID) != plan.FarOff {
@@ -71,8 +73,9 @@ func (w *World) moveFarOffLeader() {
 // logGrowth is the default of replica.Config.LogGrowth.
 const logGrowth = 4
 
-// endLoadFor stops the probe if a server lags by more entries than a leader keeps for it, and reports whether it did.
-// Under load such a server may need one snapshot after another, so it only has to catch up once the load ends.
+// endLoadFor stops the client that measures progress (the probe) if a server lags by more entries than a leader keeps
+// for it, and reports whether it did. Under load such a server may need one snapshot after another, so it only has to
+// catch up once the load ends.
 func (w *World) endLoadFor(s *cluster.Server) bool {
 	if w.living == nil || len(w.Checks.Log)-int(s.Status.Applied) < logGrowth*w.Plan.Knobs.KeepEntries {
 		return false

@@ -11,7 +11,8 @@ import (
 	"parley/sim/plan"
 )
 
-// newLoad creates the cluster for a plan with a Load. Such a run uses no Server or Client from this package.
+// newLoad creates the cluster for a plan with a Load. Package load has its own servers and clients, and shares only the
+// event queue and the run's records.
 func (w *World) newLoad() *load.Cluster {
 	return load.New(&w.Plan, load.Host{
 		Now: func() time.Duration { return w.Now() }, After: w.After, RunUntil: w.RunUntil,

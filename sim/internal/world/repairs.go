@@ -12,8 +12,8 @@ import (
 
 // This file enforces the deadlines by which corrupt and diverged replicas must be repaired.
 
-// RepairLimit is the time allowed for a repair to finish. A replica requests a digest comparison every 30 s, and the
-// first may come before its rows have caught up with the log that it set aside.
+// RepairLimit is the time allowed for a repair to finish. It covers two digest comparisons, which a replica requests
+// every 30 s, because the first may come before the replica has caught up.
 const RepairLimit = 75 * time.Second
 
 // finishRepairs waits for all repairs to finish, and fails the run after RepairLimit.
@@ -30,8 +30,8 @@ func (w *World) finishRepairs() {
 	w.MustConverge("the last repair")
 }
 
-// describeUnfinishedRepair describes an unfinished repair, or returns "". A server may keep its pre-repair copy while a member is
-// halted, or while the log is shorter than it once was.
+// describeUnfinishedRepair describes an unfinished repair, or returns "". A server may keep its pre-repair copy while a
+// member is halted, or while the log is shorter than it once was.
 func (w *World) describeUnfinishedRepair() string {
 	k := w.Checks
 	standing := w.Standing()
@@ -96,9 +96,9 @@ func (w *World) condemned() string {
 	return ""
 }
 
-// findAll forces one election, and requires every diverged replica to detect its state and be
-// repaired. It runs until the given function, which describes what is still wrong, returns "".
-func (w *World) findAll(lost func() string) {
+// findAll requires every replica with a wrong row to detect the row and be repaired. It first crashes the leader to
+// force an election. It then runs until describeProblem returns "".
+func (w *World) findAll(describeProblem func() string) {
 	if len(w.Astray()) == 0 || w.Failed() || w.Atlas.Excused() {
 		return
 	}
@@ -106,7 +106,7 @@ func (w *World) findAll(lost func() string) {
 	if l := w.Leader(); l != nil && slices.ContainsFunc(w.Standing(), w.Atlas.Astray) {
 		w.Kill(l, 50*time.Millisecond)
 	}
-	if !w.RunUntil(60*time.Second, func() bool { return lost() == "" }) && !w.Failed() {
-		w.Fail("quarantine", "still unresolved a minute after an election: %s", lost())
+	if !w.RunUntil(60*time.Second, func() bool { return describeProblem() == "" }) && !w.Failed() {
+		w.Fail("quarantine", "still unresolved a minute after an election: %s", describeProblem())
 	}
 }

@@ -21,11 +21,11 @@ func Run(p plan.Plan, c Config) (r result.Result) {
 		if c.Panics {
 			return
 		}
-		broken := recover()
-		if broken == nil {
+		panicValue := recover()
+		if panicValue == nil {
 			return
 		}
-		r = result.Result{Plan: p, Pinned: p, Failure: cluster.PanicFailure(broken, callers.PanicStack(), c.Without)}
+		r = result.Result{Plan: p, Pinned: p, Failure: cluster.PanicFailure(panicValue, callers.PanicStack(), c.Without)}
 		if w == nil {
 			if c.Tape != nil { // reports need a step in which the failure appears
 				c.Tape.Begin(tape.Step{Cause: -1, Name: "begin"})
@@ -45,7 +45,8 @@ func Run(p plan.Plan, c Config) (r result.Result) {
 	return w.Result()
 }
 
-// Live runs all four phases: faults, liveness, convergence and the epilogue. A panic becomes the run's failure.
+// Live runs the four phases in order: chaos, liveness, convergence and the epilogue. After a failure, no further event
+// is processed. A panic becomes the run's failure.
 func (w *World) Live() {
 	defer w.CatchPanic()
 	defer w.Outliner.EndStep()
@@ -57,7 +58,7 @@ func (w *World) Live() {
 	w.Run(time.Duration(w.Plan.Chaos))
 	w.beginPhase("liveness")
 	w.recoverUnattended()
-	w.duty()
+	w.duty() // runs the plan's liveness phases; see liveness.go
 	w.beginPhase("convergence")
 	w.Recover()
 	w.beginPhase("epilogue")

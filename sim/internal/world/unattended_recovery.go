@@ -9,10 +9,10 @@ import (
 	"parley/sim/plan"
 )
 
-// unattended is a pseudo-fault that first requires the cluster to recover without an operator. The liveness phase
-// starts by upgrading older servers and stopping corrupt ones, and those restarts would hide a server that is stuck.
+// The liveness phase starts by upgrading older servers and stopping corrupt ones, and those restarts would hide a
+// server that is stuck. Some runs therefore have to recover without an operator first.
 
-// Unattended is a pseudo-fault that first requires the cluster to recover without an operator.
+// Unattended is a pseudo-fault that enables this check.
 const Unattended plan.FaultKind = "unattended"
 
 // Coverage points of unattended recovery.
@@ -64,7 +64,8 @@ func (w *World) writeAtLeader() {
 	}
 }
 
-// describeUnrecovered describes a member that is still corrupt or has not applied an entry. It returns "" if there is none.
+// describeUnrecovered describes a member that is still corrupt or has not applied an entry. It returns "" if there is
+// none.
 func (w *World) describeUnrecovered(goal raft.Index) string {
 	for _, s := range w.Standing() {
 		switch {

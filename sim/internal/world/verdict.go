@@ -95,14 +95,13 @@ func (w *World) checkHistory(h *lin.History) lin.Report {
 type epilogueHistory struct {
 	*lin.History
 	calls int // the number of calls that servers responded to
-	// logGeneration is the value of World.logGeneration for the log that this history describes. A restore, a rollback or a new
-	// cluster starts a new one.
+	// logGeneration is the value of World.logGeneration while this history was recorded.
 	logGeneration int
 }
 
 // checkEpilogueHistories checks the epilogue's histories. It returns the first that fails, or nil.
 func (w *World) checkEpilogueHistories() *lin.History {
-	for _, h := range w.epilogues {
+	for _, h := range w.epilogueHistories {
 		if w.Failed() {
 			break
 		}
@@ -117,7 +116,7 @@ func (w *World) checkEpilogueHistories() *lin.History {
 	return nil
 }
 
-// historyMeta returns the first line of a history.
+// historyMeta returns the header of a history, which tells the linearizability checker which rules apply.
 func (w *World) historyMeta() lin.Meta {
 	login := lin.LoginExclusive
 	if w.Plan.Multi {
@@ -127,7 +126,7 @@ func (w *World) historyMeta() lin.Meta {
 		Rules: lin.Rules{Login: login, Expiry: lin.ExpiryLogged}}
 }
 
-// closeHistory ends the history.
+// closeHistory ends the history, after the clients have abandoned their pending calls.
 func (w *World) closeHistory() {
 	if w.History.Closed() {
 		return
@@ -138,11 +137,12 @@ func (w *World) closeHistory() {
 	w.History.Finish()
 }
 
-// pinExiles writes the resolved exiles into p, and removes the liveness phases that the run didn't reach.
-func pinExiles(p *plan.Plan, banished [][]plan.Exile) {
-	p.Again = slices.Clone(p.Again[:min(len(p.Again), max(0, len(banished)-1))])
+// pinExiles writes into p which servers actually stayed faulty in each liveness phase, and removes the phases that the
+// run didn't reach.
+func pinExiles(p *plan.Plan, exilesByPhase [][]plan.Exile) {
+	p.Again = slices.Clone(p.Again[:min(len(p.Again), max(0, len(exilesByPhase)-1))])
 	p.Liveness.Exiles = nil
-	for i, exiles := range banished {
+	for i, exiles := range exilesByPhase {
 		if i == 0 {
 			p.Liveness.Exiles = exiles
 		} else {

@@ -15,7 +15,8 @@ import (
 	"parley/sim/plan"
 )
 
-// World is one simulation run: a cluster, its external services and its clients, and the state of the run's phases.
+// World is one simulation run: a cluster, its external services and its clients, and the state of the run's phases. It
+// embeds the cluster, so methods such as Run, After and Fail are in package cluster.
 type World struct {
 	*cluster.Cluster
 	service.Set
@@ -25,12 +26,12 @@ type World struct {
 
 	features      []Feature
 	faultHandlers map[plan.FaultKind]faultHandler
-	pinned        []plan.Fault // the injected faults, with their resolved targets and times
-	living        *living      // non-nil during a liveness phase
+	pinned        []plan.Fault // the injected faults, with resolved targets and times; see Pinned
+	living        *living      // the state of the current liveness phase, or nil
 	explainer     explain.Explainer
 	loadCluster   *load.Cluster // replaces the servers, clients and network if the plan has a Load
 
-	epilogues            []epilogueHistory
+	epilogueHistories    []epilogueHistory
 	logGeneration        int // incremented when a restore, a rollback or a new cluster replaces the log
 	checkedLogGeneration int // the logGeneration of the history that is being checked
 }
