@@ -333,6 +333,9 @@ func withoutLaterFields(list []chat.Command) (older []chat.Command) {
 			c.Placement = chat.InConversation
 			c.Files = ""
 			older = append(older, c)
+		case chat.Interact:
+			older = append(older, chat.Interact{In: c.In, Seq: c.Seq, Version: c.Version, Button: c.Button,
+				Command: c.Command, Text: c.Text, Date: c.Date})
 		case chat.Edit:
 			c.Blocks = ""
 			older = append(older, c)
@@ -444,6 +447,8 @@ func fill(v reflect.Value, n *int) {
 		v.Set(reflect.ValueOf(chat.SetRole{Name: "ada"}))
 	case v.Type() == reflect.TypeFor[chat.FileIDs]():
 		v.SetString(string(chat.FileIDsOf(chat.FileID(*n))))
+	case v.Type() == reflect.TypeFor[chat.EncodedValues]():
+		v.SetString(string(chat.Values{nil, {"a", "b"}}.Encode()))
 	case v.Type() == reflect.TypeFor[chat.Keep]():
 		v.Set(reflect.ValueOf(chat.KeepAll))
 	case v.Type() == reflect.TypeFor[chat.Placement](): // a counted value would be unknown

@@ -111,12 +111,18 @@ func (s *State) findThreadRoot(x execution, in Where, seq uint64) (*activityTarg
 	return sub, Result{Code: code}
 }
 
-// sendReply applies a Send to a thread.
-func (s *State) sendReply(x execution, c *Send) {
-	root, refusal := s.findThreadRoot(x, Where{Name: c.To}, c.ReplyTo)
+// findRootForReply is like findThreadRoot, but also fails if the conversation can't have another reply.
+func (s *State) findRootForReply(x execution, in Where, seq uint64) (*activityTarget, Result) {
+	root, refusal := s.findThreadRoot(x, in, seq)
 	if refusal.Code == OK && root.thread.last >= maxReplySeq {
 		refusal.Code = TooLarge
 	}
+	return root, refusal
+}
+
+// sendReply applies a Send to a thread.
+func (s *State) sendReply(x execution, c *Send) {
+	root, refusal := s.findRootForReply(x, Where{Name: c.To}, c.ReplyTo)
 	x.out.Result = refusal
 	if refusal.Code != OK {
 		return

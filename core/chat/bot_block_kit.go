@@ -23,6 +23,8 @@ const (
 	MaxBlocksBytes = 32 << 10
 	// MaxButtons is the maximum number of buttons on one message.
 	MaxButtons = 100
+	// MaxButtonLabelBytes is the maximum length of Button.Label.
+	MaxButtonLabelBytes = 300
 )
 
 // Blocks is the interactive part of a bot's message.
@@ -41,6 +43,8 @@ type Button struct {
 	URL      string // a page that the click also opens, or empty
 	Style    ButtonStyle
 	Confirm  Confirmation
+	// Input makes the control a menu or input field. Its Style is then UnavailableControl, for the sake of older clients.
+	Input EncodedInput
 }
 
 // Confirmation is the dialog that clients show before they send a button click. The zero value means no dialog.
@@ -84,7 +88,7 @@ func (b Button) check() error {
 		name, text string
 		maxBytes   int
 	}{
-		{"block ID", b.BlockID, 255}, {"action ID", b.ActionID, 255}, {"label", b.Label, 300},
+		{"block ID", b.BlockID, 255}, {"action ID", b.ActionID, 255}, {"label", b.Label, MaxButtonLabelBytes},
 		{"value", b.Value, 8000}, {"URL", b.URL, 3000},
 		{"confirmation title", b.Confirm.Title, 400}, {"confirmation text", b.Confirm.Text, 1200},
 		{"confirm label", b.Confirm.Yes, 400}, {"deny label", b.Confirm.No, 400},
@@ -99,12 +103,32 @@ func (b Button) check() error {
 	switch {
 	case b.Label == "" || strings.ContainsFunc(b.Label, chars.IsControl):
 		return errors.New("the label must be one line of text")
-	case b.URL != "" && !strings.HasPrefix(b.URL, "https://") && !strings.HasPrefix(b.URL, "http://"):
+	case b.URL != "" && !isWebURL(b.URL):
 		return errors.New("the URL must start with https:// or http://")
 	case b.Style > UnavailableControl:
 		return fmt.Errorf("unknown style %d", b.Style)
+	case b.Input != "" && b.Style != UnavailableControl:
+		return errors.New("a menu cannot have a style")
+	case b.Input != "":
+		return b.Input.Decode().check()
 	}
 	return nil
+}
+
+func (b Button) isAvailable() bool {
+	return b.Input != "" || (b.Label != "" && b.Style != UnavailableControl)
+}
+
+func (b Blocks) hasMenus() bool {
+	return slices.ContainsFunc(b.Buttons, func(button Button) bool { return button.Input != "" })
+}
+
+// level returns the feature level that a command with these blocks requires.
+func (e EncodedBlocks) level() uint8 {
+	if b, _ := e.Decode(); b.hasMenus() {
+		return LevelPrivateItems
+	}
+	return Level13
 }
 
 // Encode returns the encoding of the blocks, which is empty for the zero value.
@@ -131,6 +155,12 @@ func (b *Blocks) fields(v *codec.Visitor) {
 	v.Text(&b.JSON)
 	for i := range v.List(&b.Buttons, 10) {
 		b.Buttons[i].fields(v)
+	}
+	if b.hasMenus() || len(v.In.Rest) > 0 { // inputs were added to a released encoding
+		for i := range b.Buttons {
+			v.Text(&b.Buttons[i].Input)
+		}
+		v.Require(b.hasMenus(), codec.ErrNotCanonical)
 	}
 }
 
@@ -163,11 +193,13 @@ func (e EncodedBlocks) refuseIfInvalid(author *account) Code {
 	case e == "":
 	case !author.program:
 		return NotBot
-	case !ok || b.Check() != nil:
+	case !ok || b.Check() != nil || slices.ContainsFunc(b.Buttons, isTextField):
 		return BadBlocks
 	}
 	return OK
 }
+
+func isTextField(b Button) bool { return b.Input.Decode().Kind.IsTyped() }
 
 // sendWithBlocks applies a Send of a message that has buttons.
 func sendWithBlocks(s *State, x execution, c Send) {
@@ -308,7 +340,7 @@ func (f FetchedBlocks) ForMessage(msg *Message) EncodedBlocks {
 
 // EncodeClickedButton returns the data that the leader attaches to the log entry of a button click, as Evidence.Text. It
 // consists of the message's stored version and the clicked button, if that exists. It is empty if the message with this
-// log index has no buttons.
+// log index has no buttons. All controls follow if the message has menus, because a click includes their values.
 func (f FetchedBlocks) EncodeClickedButton(message uint64, c Interact) string {
 	stored := f.find(message)
 	if stored.encoded == "" {
@@ -317,15 +349,24 @@ func (f FetchedBlocks) EncodeClickedButton(message uint64, c Interact) string {
 	evidence := codec.AppendNumber(nil, stored.version)
 	if b, _ := EncodedBlocks(stored.encoded).Decode(); c.Button < uint64(len(b.Buttons)) {
 		evidence = append(evidence, codec.Encode(b.Buttons[c.Button].fields)...)
+		if b.hasMenus() {
+			evidence = append(evidence, Blocks{Buttons: b.Buttons}.Encode()...)
+		}
 	}
 	return string(evidence)
 }
 
-// clickedButton decodes the message version and button that the leader attached to a click's log entry (see
-// EncodeClickedButton). The version is 0 if the message has no buttons.
-func (ev Evidence) clickedButton() (version uint64, b Button, exists bool) {
+// clickedButtons decodes the result of EncodeClickedButton. It returns the controls that it contains, and the index of
+// the clicked button among them. The version is 0 if the message has no buttons.
+func (ev Evidence) clickedButtons(button uint64) (version uint64, buttons []Button, index uint64) {
 	v := codec.Decoder([]byte(ev.Text))
+	var clicked Button
 	v.Number(&version)
-	b.fields(v)
-	return version, b, v.In.End() == nil
+	clicked.fields(v)
+	if all, _ := EncodedBlocks(v.In.Rest).Decode(); all.hasMenus() {
+		return version, all.Buttons, button
+	} else if v.In.End() != nil {
+		return version, nil, 0
+	}
+	return version, []Button{clicked}, 0
 }

@@ -52,6 +52,8 @@ func isBotCommand(cmd Command, level uint8) bool {
 		return level >= levelScheduling
 	case HandleInteraction:
 		return level >= levelInteractions
+	case Respond, RespondPublicly, ChangeForm:
+		return level >= LevelPrivateItems
 	case Pin:
 		return level >= levelBotRoomCommands
 	case ChangeUserGroup:

@@ -50,6 +50,7 @@ var commands = []Command{
 	AgeImports{}, ExpireImported{},
 	CreateHook{}, RevokeHook{}, CreateBot{}, SetBotToken{}, Post{}, SetBotOption{}, NoteRefusal{}, NoteDelivery{},
 	NoteSkipped{}, Interact{}, HandleInteraction{}, ExpireInteractions{}, SetSlashCommand{},
+	MarkPrivate{}, Respond{}, RespondPublicly{}, ChangeForm{},
 	RecordImport{}, ImportAccount{}, BeginImport{}, ImportMessage{}, FinishImport{}, RecordExport{},
 	UpdateImport{}, NoteImport{}, AdjustImport{}, RematchImport{}, FinishRestore{}, FinishLimitedImport{},
 	Schedule{}, ChangeScheduled{}, ManageScheduled{}, HoldScheduled{}, Fire{}, TellWriter{},
@@ -133,6 +134,7 @@ const (
 	FromAdmins                        // a device of an administrator
 	FromOperators                     // an operator, through a ByOperator; see IsOperatorCommand
 	FromLeader
+	FromPosts // a bot, but only through a Post; see bot_command.go
 
 	// FromClients covers the commands that clients send in a session, with a sequence number.
 	FromClients = FromAccounts | FromAdmins

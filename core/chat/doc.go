@@ -51,6 +51,7 @@
 //     auth.go.
 //   - bot: bots and webhooks, which can post with only a token.
 //   - erase: message removal, retention and sweeps.
+//   - private: replies, notices and forms that only one user sees.
 //   - read: what an account, the search index or an export may see. Commands find their conversation with
 //     read_view.go.
 //   - restore: comparing a backup with later states, so that restoring it returns no access that has since ended.

@@ -38,7 +38,7 @@ func (c Edit) info() Info {
 		Bytes: len(c.Body) + len(c.Blocks), In: c.In, Seq: c.Seq, NeedsMessage: true, NeedsActivity: true,
 	}
 	if c.Blocks != "" {
-		info.Level = Level13
+		info.Level = c.Blocks.level()
 	}
 	return info
 }

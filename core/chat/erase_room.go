@@ -90,6 +90,7 @@ func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 		s.emitLeft(at, m, true, out)
 		s.rooms.leave(at, m, out)
 	}
+	s.privateItems.discardIn(r.thread.id, out)
 	r.topic = ""
 	s.rooms.touch(r)
 	er.putRetention(r, 0)

@@ -110,6 +110,7 @@ const (
 	levelPauseNotices       = Level14 // users are told about revoked credentials and rejected posts
 	levelPauseReasons       = Level14 // a bot stays paused until all reasons for the pause have ended
 	LevelPostQuantumKeys    = Level14 // backups can be encrypted to post-quantum keys
+	LevelPrivateItems       = Level14 // bots have private replies, menus and forms
 	LevelRestoredOwnersOnly = Level14 // a restored room keeps the option that only owners can post
 	LevelRevocationTable    = Level14 // revocationTable decides which credentials are revoked
 	levelWatchedBots        = Level14 // restoring a backup keeps the list of watched bots

@@ -22,7 +22,7 @@ type Outcome struct {
 
 	Files []FileRow // whose rows were made, changed or removed
 
-	// NotifyChanged lists the accounts whose notification settings, subscriptions, choices or shown roles have
+	// NotifyChanged lists the accounts whose notification settings, subscriptions, choices, private items or shown roles have
 	// changed.
 	NotifyChanged  []UID
 	WebPushChanged bool // the cluster's Web Push settings have changed

@@ -67,12 +67,13 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 func (re *restores) hasPendingWork(now int64) bool {
 	s := re.s
 	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 ||
-		s.bots.hasPendingEnvelopes()
+		!s.privateItems.IsEmpty() || s.bots.hasPendingEnvelopes()
 }
 
-func (re *restores) dropPendingWork(at Stamp) {
+func (re *restores) dropPendingWork(at Stamp, out *Outcome) {
 	s := re.s
 	s.interactions.dropPending(at)
+	s.privateItems.discardAll(out)
 	s.bots.skipPendingEnvelopes(at)
 	s.notifications.dropAllAlerts(everyAlert)
 	s.mail.dropPending()

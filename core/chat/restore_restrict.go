@@ -95,7 +95,7 @@ func (c RestrictRestore) apply(s *State, x execution) {
 func (c RestrictRestore) restrictCluster(s *State, x execution) {
 	switch {
 	case c.Op == restrictPending:
-		s.restores.dropPendingWork(x.at)
+		s.restores.dropPendingWork(x.at, x.out)
 	case c.Op == restrictBackups:
 		suspendBackups(s, x.at, c.Text)
 	case c.Op == restrictToSSO && s.sso.isOn():

@@ -41,7 +41,7 @@ func (c Send) info() Info {
 		info.Level = Teams
 	}
 	if c.Blocks != "" {
-		info.Level = Level13
+		info.Level = c.Blocks.level()
 	}
 	if !c.Placement.Known() {
 		info.From = 0 // no replica could read it from the log

@@ -102,6 +102,9 @@ type Sizes struct {
 
 	// SignalledMembers is the size of the largest room whose ordinary members are told that its owners have changed.
 	SignalledMembers int `json:"signalled_members,omitempty"`
+
+	// PrivateItems is how many forms a user keeps, and how many private replies and notices.
+	PrivateItems int `json:"private_items,omitempty"`
 }
 
 // MaxListItems is the default of Sizes.ListedItems.
@@ -189,6 +192,7 @@ func (z *Sizes) fields() []sizeField {
 		{"listed_user_groups", &z.ListedUserGroups, userGroupsPerPage},
 		{"listed_group_members", &z.ListedGroupMembers, userGroupMembersPerPage},
 		{"signalled_members", &z.SignalledMembers, maxSignalledMembers},
+		{"private_items", &z.PrivateItems, maxPrivateItems},
 	}
 }
 

@@ -56,6 +56,7 @@ type State struct {
 	mail          Mail
 	bots          Bots
 	interactions  Interactions
+	privateItems  PrivateItems
 	slashCommands SlashCommands
 	schedules     Schedules
 	userGroups    UserGroups
@@ -116,6 +117,7 @@ func (s *State) empty() {
 	s.mail.s = s
 	s.bots.s = s
 	s.interactions.s = s
+	s.privateItems.s = s
 	s.slashCommands.s = s
 	s.schedules.s = s
 	s.userGroups.s = s

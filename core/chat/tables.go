@@ -54,6 +54,7 @@ var tables = []*table{
 	inviteRoomsState, guestInviterState, arrivalState, keywordState, profileZoneState,
 	deletedRoomAccessState,
 	knowledgeState, pauseReasonsState, watchedBotState, ssoDoubtState,
+	interactionSourceState, privateItemState,
 }
 
 // Tables lists the row kinds of the chat.

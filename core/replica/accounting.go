@@ -100,6 +100,9 @@ func (r *Reply) size() int {
 	if r.Scheduled != nil {
 		n = r.Scheduled.size()
 	}
+	if r.PrivateItems != nil {
+		n = r.PrivateItems.size()
+	}
 	if r.People != nil {
 		n = r.People.size()
 	}

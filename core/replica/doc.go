@@ -26,7 +26,7 @@
 //   - password.go, admission_passwords.go, admission_proofs.go: passwords, 2FA and other authentication methods.
 //   - rate.go, admission_broadcast.go: rate limits.
 //   - evidence.go, evidence_own_messages.go: the data that the leader reads from the store before proposing a command.
-//   - interactions.go: buttons and slash commands.
+//   - interactions.go: buttons, slash commands and private items.
 //   - operator.go: operator commands.
 //   - revocation.go: what ending an account's access would stop, and what it has stopped.
 //

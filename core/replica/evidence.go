@@ -61,6 +61,9 @@ func (m *Machine) lookupFor(c *Call) lookup {
 	if c.Bot {
 		uid, _ = m.access(c)
 	}
+	if response, isResponse := c.Command.(chat.RespondPublicly); isResponse { // the bot need not be a member
+		return m.lookupOfMessage(response.User, response.AsSend(m.chat))
+	}
 	if sendsNow {
 		return m.lookupOfMessage(uid, m.chat.Schedules().SendCommandOf(uid, manage.ID))
 	}

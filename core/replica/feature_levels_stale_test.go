@@ -21,7 +21,7 @@ func TestDeposedLeaderDoesNotReportMissingLevel(t *testing.T) {
 		},
 		"command of an operator": func(t *testing.T, _ *trio, call *replica.Call) {
 			skipUnlessCommandNeedsNewest(t)
-			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: needsNewest}}
+			*call = replica.Call{Conn: 9, ID: 1, Query: replica.Operate{Command: operatorNeedsNewest}}
 		},
 		"command of a bot": func(_ *testing.T, c *trio, call *replica.Call) {
 			*call = c.botCallNeedingNewest(c.lead())

@@ -123,11 +123,15 @@ func TestARefusedLevelDoesNotComeLater(t *testing.T) {
 	}
 }
 
-// needsNewest is an administrator's command that needs the newest feature level. Replace it when that level gets one.
-var needsNewest = chat.SetRole{Name: "u0", Guest: true, Rooms: "#general"}
+// needsNewest is a device's command that needs the newest feature level, and operatorNeedsNewest is an operator's.
+// Replace each when that level gets such a command.
+var (
+	needsNewest         = chat.MarkPrivate{ID: 1}
+	operatorNeedsNewest = chat.FinishRestore{OwnersOnly: true}
+)
 
 func skipUnlessCommandNeedsNewest(t *testing.T) {
-	tier.NeedsCommandAtNewestLevel(t, chat.LevelOf(needsNewest), chat.NewestLevel)
+	tier.NeedsCommandAtNewestLevel(t, min(chat.LevelOf(needsNewest), chat.LevelOf(operatorNeedsNewest)), chat.NewestLevel)
 }
 
 // botCallNeedingNewest creates a bot, and returns a call from it that needs the newest feature level. It carries the
@@ -306,9 +310,9 @@ func TestCommandDoesNotRaiseTheLevel(t *testing.T) {
 		t.Helper()
 		follower := (people.leader + 1) % 3
 		replies := []replica.Reply{ask(people.leader, byBot), ask(follower, byBot)}
-		if chat.LevelOf(needsNewest) == chat.NewestLevel {
-			replies = append(replies, ask(people.leader, call), ask(people.leader, operator(needsNewest)),
-				ask(follower, operator(needsNewest)))
+		if min(chat.LevelOf(needsNewest), chat.LevelOf(operatorNeedsNewest)) == chat.NewestLevel {
+			replies = append(replies, ask(people.leader, call), ask(people.leader, operator(operatorNeedsNewest)),
+				ask(follower, operator(operatorNeedsNewest)))
 		}
 		for _, r := range replies {
 			if r.Class != session.NotApplied || r.Code != string(replica.OlderServer) ||

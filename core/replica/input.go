@@ -305,6 +305,8 @@ type Reply struct {
 	SlashCommands *SlashCommandList // ListSlashCommands
 
 	Stopped *chat.StopList // the commands of chat.ReportsStops. A replayed response may lack it
+
+	PrivateItems *PrivateList // ListPrivate
 }
 
 // Page is a page of names in key order.
@@ -353,7 +355,7 @@ type Push struct {
 	// A Push with one of these is no event either. See Attach.Live.
 	Activity      *ActivityChange
 	Typist        *Typist
-	NotifyChanged bool // the answer to ShowNotify, ListChoices or ListScheduled has changed
+	NotifyChanged bool // the answer to ShowNotify, ListChoices, ListScheduled or ListPrivate has changed
 	Erased        bool // that to ListErased may have changed, or a retention has
 
 	UserGroupsChanged bool // the answer to ListUserGroups may have changed. Only for an Attach.Level that knows user groups

@@ -27,6 +27,33 @@ func (ListSlashCommands) answer(m *Machine, a asking) {
 	m.respondWithList(a, Reply{SlashCommands: &SlashCommandList{m.chat.SlashCommands().For(a.uid)}})
 }
 
+// ListPrivate asks for the account's private replies, notices and forms. Push.NotifyChanged tells the client when to ask
+// again.
+type ListPrivate struct{}
+
+// PrivateList is the response to ListPrivate.
+type PrivateList struct{ Items []chat.PrivateItem }
+
+func (ListPrivate) price(m *Machine) (messages, bytes int) {
+	if m.chat.PrivateItems().IsEmpty() {
+		return 0, 0
+	}
+	return 0, 2 * (chat.MaxPrivateBytes + m.chat.Sizes().PrivateItems*perMessage)
+}
+
+func (ListPrivate) answer(m *Machine, a asking) {
+	list := &PrivateList{m.chat.PrivateItems().For(a.uid)}
+	m.shares.chargeRead(m, a.fetch.place, time.Duration(list.size())*costOfReading)
+	m.respondNow(a, Reply{PrivateItems: list})
+}
+
+func (l *PrivateList) size() (n int) {
+	for i := range l.Items {
+		n += perMessage + l.Items[i].Bytes()
+	}
+	return n
+}
+
 // usesBlocks reports whether a command reads the buttons of a message. An edit reserves its message in any case.
 func (w *waiting) usesBlocks(msg *chat.Message, s *chat.State) bool {
 	_, isClick := w.call.Command.(chat.Interact)
@@ -97,6 +124,12 @@ func (f *fetch) missesBlocks(s *chat.State) bool {
 // isExemptFromRate reports whether a bot's command bypasses send-rate. Users' clicks already count against their own
 // limit, and must not use up that of the bot.
 func isExemptFromRate(cmd chat.Command) bool {
+	switch c := cmd.(type) {
+	case chat.ChangeForm:
+		return c.Op >= chat.AnswerWithPush
+	case chat.RespondPublicly:
+		return c.EchoOf != 0
+	}
 	_, exempt := cmd.(chat.HandleInteraction)
 	return exempt
 }

@@ -412,7 +412,8 @@ func TestEveryAnswerHasItsPosition(t *testing.T) {
 	met = append(met, "E_BAD_DOMAIN", "E_NO_DOMAIN", "E_ORDER_ENDED", "E_ORDER_NOT_DUE") // and no client can give the commands of a domain
 	met = append(met, "E_USER_GROUP_FULL", "E_TOO_MANY_USER_GROUPS")                     // and these need many accounts or groups
 	// These need a message with buttons, or a hundred commands. The simulator's topic for buttons reaches them.
-	met = append(met, "E_BOT_UNAVAILABLE", "E_MESSAGE_CHANGED", "E_NO_SUCH_BUTTON", "E_TOO_MANY_COMMANDS", "E_TOO_MANY_INTERACTIONS")
+	met = append(met, "E_BOT_UNAVAILABLE", "E_MESSAGE_CHANGED", "E_NO_SUCH_BUTTON", "E_TOO_MANY_COMMANDS", "E_TOO_MANY_INTERACTIONS",
+		"E_BAD_VALUE", "E_FORM_BUSY", "E_ITEM_GONE")
 	for _, c := range cases {
 		a := start(t, c.set)
 		r := c.do(a)

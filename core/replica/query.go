@@ -31,7 +31,7 @@ var queries = []Query{
 	ListHooks{}, Post{}, ImportMessages{}, FindAttachments{},
 	Barrier{}, Require{}, Operate{}, Change{},
 	MayUpload{}, Upload{}, OpenFile{}, SurveyFiles{},
-	ListEmoji{}, ListSlashCommands{},
+	ListEmoji{}, ListSlashCommands{}, ListPrivate{},
 	ShowEmail{}, ListMailFailures{},
 }
 

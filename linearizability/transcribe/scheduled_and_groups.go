@@ -29,6 +29,8 @@ func scheduledOrGroupCommand(cmd chat.Command) lin.Event {
 		return changeUserGroup(c)
 	case chat.Interact:
 		return otherCommand("interact")
+	case chat.MarkPrivate:
+		return otherCommand("mark-private")
 	case chat.HandleInteraction:
 		return otherCommand("handle-interaction")
 	case chat.SetSlashCommand:

@@ -112,7 +112,10 @@ func eventID(p *replica.Push) string { return fmt.Sprintf("%d-%d", p.Pos.Epoch, 
 // so the loop body never runs twice or late for it.
 func (r *feedReader) deliverInteraction(ctx context.Context, p *replica.Push, behind feedPosition) error {
 	in := p.Interaction
-	page, err := r.readMessage(ctx, in.Conversation, in.Seq)
+	if in.Item.ID != 0 { // only the Web API creates private replies and forms
+		return nil
+	}
+	page, err := r.readMessage(ctx, in.Conversation, cmp.Or(in.Seq, in.Thread))
 	if err != nil || (in.Seq != 0 && len(page.Messages) == 0) {
 		return err
 	}
@@ -127,6 +130,10 @@ func (r *feedReader) deliverInteraction(ctx context.Context, p *replica.Push, be
 	to.ack = chat.HandleInteraction{ID: in.ID, Step: chat.AcknowledgeInteraction}
 	if in.Seq == 0 {
 		to.origin = cmp.Or(to.origin, in.Room)
+		if in.Thread != 0 && len(page.Messages) > 0 {
+			to.replyTemplate.ReplyTo = in.Thread
+			to.replyTemplate.Placement = chat.InThread
+		}
 		return r.yieldEvent(ctx, in.ID, behind, &Command{ID: eventID(p), From: in.UserName,
 			Conversation: cmp.Or(to.origin, in.UserName), Name: in.Command, Text: in.Text, response: to})
 	}

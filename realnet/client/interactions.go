@@ -36,3 +36,25 @@ func (c *Client) SlashCommands(ctx context.Context) ([]chat.SlashCommand, error)
 	}
 	return reply.SlashCommands.Commands, nil
 }
+
+// Submit returns the command that submits a form, with one value for each of its fields. Submit it immediately, because
+// it expires after a minute.
+func Submit(form *chat.PrivateItem, values chat.Values) chat.Interact {
+	return chat.Interact{Item: form.ID, Version: form.Version, Submit: true, Values: values.Encode(),
+		Date: time.Now().UnixMilli()}
+}
+
+// PrivateItems returns this account's private replies, notices and forms, oldest first. A server that is too old for them
+// has none.
+func (c *Client) PrivateItems(ctx context.Context) ([]chat.PrivateItem, error) {
+	reply, err := c.Ask(ctx, replica.ListPrivate{}, false)
+	switch notApplied, _ := errors.AsType[*NotAppliedError](err); {
+	case notApplied != nil && notApplied.Code == string(replica.OlderServer):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case reply.PrivateItems == nil:
+		return nil, fmt.Errorf("list private items: %s", reply.Code)
+	}
+	return reply.PrivateItems.Items, nil
+}

@@ -15,7 +15,7 @@ import (
 
 // An older server would misread a call of a later level. It never sees one, and other calls go on.
 func TestLaterCallsAreKeptFromAnOlderServer(t *testing.T) {
-	needsNewest := chat.SetRole{Name: "eve", Guest: true, Rooms: "#ops"} // replace it when the newest level gets a command
+	needsNewest := chat.MarkPrivate{ID: 1} // replace it when the newest level gets a command
 	tier.NeedsCommandAtNewestLevel(t, chat.LevelOf(needsNewest), chat.NewestLevel)
 	cluster := newFakeCluster(t, 1) // its hello names no level
 	cluster.setFault(func(_ int, call *replica.Call) fakeFault {

@@ -45,7 +45,7 @@ func isUnsafeAfterRestore(cmd chat.Command) bool {
 	case chat.Edit, chat.Unsend, chat.RemoveMessage, chat.ReportMessage, chat.DismissReport,
 		chat.DeleteRoom, chat.ManageRoom, chat.SetRetention, chat.DeleteUser, chat.EraseUser, chat.RevokeHook,
 		chat.TakeHook, chat.Offboard, chat.ResumeProgram,
-		chat.SetHookOption, chat.ChangeSidebar, chat.Interact, chat.HandleInteraction,
+		chat.SetHookOption, chat.ChangeSidebar, chat.Interact, chat.HandleInteraction, chat.MarkPrivate,
 		chat.RemoveFactor, chat.ChangeScheduled, chat.ManageScheduled, chat.ManageReminder:
 		return true
 	}

@@ -99,7 +99,7 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[replica.ListBelongings]():    {1, 1, 1, 1, 1, 1, 2, 2, 2, 2, 2},
 	reflect.TypeFor[replica.ClockQuery]():        {1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[replica.ZoneOffset]():        {2, 2, 2, 2, 2, 2, 2},
-	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29, 34, 36, 36},
+	reflect.TypeFor[chat.Sizes]():                {29, 29, 29, 29, 29, 29, 29, 34, 36, 36, 60},
 	reflect.TypeFor[replica.ChoiceList]():        {1, 1, 1, 1, 1, 1, 1, 1},
 	reflect.TypeFor[chat.BotOptions]():           {3, 3, 3, 3, 3, 3, 3, 6},
 	reflect.TypeFor[chat.Scheduled]():            {19, 19, 19, 19, 19, 19, 19, 19},
@@ -110,6 +110,9 @@ var formerly = map[reflect.Type][]int{
 	reflect.TypeFor[chat.SetPassword]():          {2, 2, 2, 2, 2, 2, 2, 2, 2, 2},
 	reflect.TypeFor[chat.EndDevices]():           {3, 3, 3, 3, 3, 3, 3, 3, 3, 3},
 	reflect.TypeFor[chat.SetBotToken]():          {2, 2, 2, 2, 2, 2, 2, 2, 2, 2},
+	reflect.TypeFor[chat.Interact]():             {7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7},
+	reflect.TypeFor[chat.Interaction]():          {11, 11, 11, 11, 11, 11, 11, 11, 11, 11, 11},
+	reflect.TypeFor[chat.Button]():               {7, 7, 7, 7, 7, 7, 7, 7, 7, 7, 7},
 }
 
 // encode appends a value. An empty list is not no list, unless alike.

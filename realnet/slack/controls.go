@@ -53,6 +53,9 @@ func (c Content) Controls(names Names) (result chat.Blocks) {
 		blockID := ensureID(block, "block_id")
 		for _, e := range controlsIn(block, 0) {
 			button := names.convertControl(e)
+			if kind := inputTypeOf(e.text("type")).kind; c.KeepsMenus && kind.Known() && !kind.IsTyped() {
+				button = names.withInput(button, e, "")
+			}
 			button.BlockID = blockID
 			button.ActionID = ensureID(e, "action_id")
 			result.Buttons = append(result.Buttons, button)
@@ -61,11 +64,7 @@ func (c Content) Controls(names Names) (result chat.Blocks) {
 	if result.Buttons == nil {
 		return result
 	}
-	var encoded strings.Builder
-	encoder := json.NewEncoder(&encoded)
-	encoder.SetEscapeHTML(false) // escapes would count against the size limit
-	_ = encoder.Encode(stored)   // it was just decoded from JSON
-	result.JSON = Redact(strings.TrimSpace(encoded.String()))
+	result.JSON = Redact(encodeCompactly(stored))
 	return result
 }
 
@@ -104,14 +103,19 @@ func (n Names) convertControl(e node) chat.Button {
 	if e.text("type") != "button" {
 		return chat.Button{Label: label, Style: chat.UnavailableControl}
 	}
-	button := chat.Button{Label: label, Value: Redact(sanitise(e.text("value"))), Style: buttonStyles[e.text("style")]}
-	if confirm := e.child("confirm"); confirm != nil {
-		button.Confirm = chat.Confirmation{
-			Title: cmp.Or(n.plainLine(confirm.text("title")), "Are you sure?"), Text: n.plainLine(confirm.text("text")),
-			Yes: n.plainLine(confirm.text("confirm")), No: n.plainLine(confirm.text("deny")),
-		}
+	return chat.Button{Label: label, Value: Redact(sanitise(e.text("value"))), Style: buttonStyles[e.text("style")],
+		Confirm: n.convertConfirmation(e)}
+}
+
+func (n Names) convertConfirmation(e node) chat.Confirmation {
+	confirm := e.child("confirm")
+	if confirm == nil {
+		return chat.Confirmation{}
 	}
-	return button
+	return chat.Confirmation{
+		Title: cmp.Or(n.plainLine(confirm.text("title")), "Are you sure?"), Text: n.plainLine(confirm.text("text")),
+		Yes: n.plainLine(confirm.text("confirm")), No: n.plainLine(confirm.text("deny")),
+	}
 }
 
 // plainLine converts text to one line in which clients interpret no markup, and therefore no emoji shortcodes.

@@ -24,6 +24,8 @@ type Content struct {
 
 	// KeepsControls makes Post and VerbatimPost return the controls in blocks, instead of listing them as left out.
 	KeepsControls bool `json:"-"`
+	// KeepsMenus makes the supported menus among those controls usable, instead of unavailable.
+	KeepsMenus bool `json:"-"`
 	// IsUnformatted makes Post and VerbatimPost show the styles in Body literally, as Slack does for mrkdwn=false.
 	IsUnformatted bool `json:"-"`
 }

@@ -217,6 +217,9 @@ func appendReplyJSON(b []byte, m *wire.Reply) []byte {
 	if v := m.GetSlashCommands(); v != nil {
 		b = append(appendSlashCommandListJSON(append(b, `"slashCommands":`...), v), ',')
 	}
+	if v := m.GetPrivateItems(); v != nil {
+		b = append(appendPrivateListJSON(append(b, `"privateItems":`...), v), ',')
+	}
 	return closeJSON(b, '}')
 }
 
@@ -398,6 +401,16 @@ func appendInteractionJSON(b []byte, m *wire.Interaction) []byte {
 	}
 	b = append(appendText(append(b, `"command":`...), m.GetCommand()), ',')
 	b = append(appendText(append(b, `"text":`...), m.GetText()), ',')
+	b = append(strconv.AppendUint(append(b, `"thread":`...), m.GetThread(), 10), ',')
+	if v := m.GetItem(); v != nil {
+		b = append(appendPrivateItemJSON(append(b, `"item":`...), v), ',')
+	}
+	b = append(strconv.AppendUint(append(b, `"action":`...), uint64(m.GetAction()), 10), ',')
+	b = append(b, `"values":[`...)
+	for _, v := range m.GetValues() {
+		b = append(appendValueJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 
@@ -881,6 +894,16 @@ func appendSlashCommandListJSON(b []byte, m *wire.SlashCommandList) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendPrivateListJSON(b []byte, m *wire.PrivateList) []byte {
+	b = append(b, '{')
+	b = append(b, `"items":[`...)
+	for _, v := range m.GetItems() {
+		b = append(appendPrivateItemJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	return closeJSON(b, '}')
+}
+
 func appendActivityJSON(b []byte, m *wire.Activity) []byte {
 	b = append(b, '{')
 	b = append(strconv.AppendUint(append(b, `"changed":`...), m.GetChanged(), 10), ',')
@@ -939,6 +962,44 @@ func appendButtonJSON(b []byte, m *wire.Button) []byte {
 	b = append(appendText(append(b, `"confirmText":`...), m.GetConfirmText()), ',')
 	b = append(appendText(append(b, `"confirmYes":`...), m.GetConfirmYes()), ',')
 	b = append(appendText(append(b, `"confirmNo":`...), m.GetConfirmNo()), ',')
+	if v := m.GetInput(); v != nil {
+		b = append(appendInputJSON(append(b, `"input":`...), v), ',')
+	}
+	return closeJSON(b, '}')
+}
+
+func appendPrivateItemJSON(b []byte, m *wire.PrivateItem) []byte {
+	b = append(b, '{')
+	b = append(strconv.AppendUint(append(b, `"id":`...), m.GetId(), 10), ',')
+	b = append(appendEnum(append(b, `"kind":`...), m.GetKind()), ',')
+	b = append(strconv.AppendUint(append(b, `"version":`...), m.GetVersion(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"bot":`...), m.GetBot(), 10), ',')
+	b = append(appendText(append(b, `"botName":`...), m.GetBotName()), ',')
+	b = append(strconv.AppendInt(append(b, `"date":`...), m.GetDate(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"conversation":`...), m.GetConversation(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"thread":`...), m.GetThread(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"after":`...), m.GetAfter(), 10), ',')
+	b = append(appendText(append(b, `"text":`...), m.GetText()), ',')
+	if v := m.GetBlocks(); v != nil {
+		b = append(appendBlocksJSON(append(b, `"blocks":`...), v), ',')
+	}
+	b = append(strconv.AppendBool(append(b, `"seen":`...), m.GetSeen()), ',')
+	b = append(strconv.AppendUint(append(b, `"trigger":`...), m.GetTrigger(), 10), ',')
+	if v := m.GetForm(); v != nil {
+		b = append(appendFormJSON(append(b, `"form":`...), v), ',')
+	}
+	b = append(appendEnum(append(b, `"state":`...), m.GetState()), ',')
+	b = append(strconv.AppendUint(append(b, `"submission":`...), m.GetSubmission(), 10), ',')
+	return closeJSON(b, '}')
+}
+
+func appendValueJSON(b []byte, m *wire.Value) []byte {
+	b = append(b, '{')
+	b = append(b, `"items":[`...)
+	for _, v := range m.GetItems() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
 	return closeJSON(b, '}')
 }
 
@@ -1315,6 +1376,48 @@ func appendReactionJSON(b []byte, m *wire.Reaction) []byte {
 	return closeJSON(b, '}')
 }
 
+func appendInputJSON(b []byte, m *wire.Input) []byte {
+	b = append(b, '{')
+	b = append(appendEnum(append(b, `"kind":`...), m.GetKind()), ',')
+	b = append(strconv.AppendBool(append(b, `"multiple":`...), m.GetMultiple()), ',')
+	b = append(b, `"options":[`...)
+	for _, v := range m.GetOptions() {
+		b = append(appendInputOptionJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(b, `"initial":[`...)
+	for _, v := range m.GetInitial() {
+		b = append(appendText(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(appendText(append(b, `"placeholder":`...), m.GetPlaceholder()), ',')
+	b = append(strconv.AppendUint(append(b, `"minLength":`...), m.GetMinLength(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"maxLength":`...), m.GetMaxLength(), 10), ',')
+	b = append(appendText(append(b, `"min":`...), m.GetMin()), ',')
+	b = append(appendText(append(b, `"max":`...), m.GetMax()), ',')
+	b = append(appendText(append(b, `"type":`...), m.GetType()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendFormJSON(b []byte, m *wire.Form) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"title":`...), m.GetTitle()), ',')
+	b = append(appendText(append(b, `"submit":`...), m.GetSubmit()), ',')
+	b = append(appendText(append(b, `"close":`...), m.GetClose()), ',')
+	b = append(b, `"fields":[`...)
+	for _, v := range m.GetFields() {
+		b = append(appendFormFieldJSON(b, v), ',')
+	}
+	b = append(closeJSON(b, ']'), ',')
+	b = append(appendText(append(b, `"json":`...), m.GetJson()), ',')
+	b = append(appendText(append(b, `"externalId":`...), m.GetExternalId()), ',')
+	b = append(strconv.AppendBool(append(b, `"notifyOnClose":`...), m.GetNotifyOnClose()), ',')
+	b = append(strconv.AppendBool(append(b, `"clearOnClose":`...), m.GetClearOnClose()), ',')
+	b = append(strconv.AppendUint(append(b, `"root":`...), m.GetRoot(), 10), ',')
+	b = append(strconv.AppendUint(append(b, `"below":`...), m.GetBelow(), 10), ',')
+	return closeJSON(b, '}')
+}
+
 func appendBotRefusalJSON(b []byte, m *wire.BotRefusal) []byte {
 	b = append(b, '{')
 	b = append(appendText(append(b, `"error":`...), m.GetError()), ',')
@@ -1357,5 +1460,27 @@ func appendUserGroupMemberJSON(b []byte, m *wire.UserGroupMember) []byte {
 	b = append(strconv.AppendUint(append(b, `"uid":`...), m.GetUid(), 10), ',')
 	b = append(appendText(append(b, `"name":`...), m.GetName()), ',')
 	b = append(strconv.AppendBool(append(b, `"suspended":`...), m.GetSuspended()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendInputOptionJSON(b []byte, m *wire.InputOption) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"label":`...), m.GetLabel()), ',')
+	b = append(appendText(append(b, `"value":`...), m.GetValue()), ',')
+	b = append(appendText(append(b, `"description":`...), m.GetDescription()), ',')
+	b = append(appendText(append(b, `"group":`...), m.GetGroup()), ',')
+	return closeJSON(b, '}')
+}
+
+func appendFormFieldJSON(b []byte, m *wire.FormField) []byte {
+	b = append(b, '{')
+	b = append(appendText(append(b, `"text":`...), m.GetText()), ',')
+	if v := m.GetButton(); v != nil {
+		b = append(appendButtonJSON(append(b, `"button":`...), v), ',')
+	}
+	b = append(appendText(append(b, `"hint":`...), m.GetHint()), ',')
+	b = append(strconv.AppendBool(append(b, `"required":`...), m.GetRequired()), ',')
+	b = append(strconv.AppendBool(append(b, `"sends":`...), m.GetSends()), ',')
+	b = append(appendText(append(b, `"error":`...), m.GetError()), ',')
 	return closeJSON(b, '}')
 }

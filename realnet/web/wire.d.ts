@@ -161,6 +161,8 @@ declare namespace Sent {
     handleInteraction: HandleInteraction;
     setSlashCommand: SetSlashCommand;
     listSlashCommands: ListSlashCommands;
+    markPrivate: MarkPrivate;
+    listPrivate: ListPrivate;
   };
 
   type Way =
@@ -900,6 +902,14 @@ declare namespace Sent {
     command?: string;
     text?: string;
     date?: number | `${bigint}`;
+    thread?: number | `${bigint}`;
+    item?: number | `${bigint}`;
+    submit?: boolean;
+    values?: Array<Value>;
+  };
+
+  type Value = {
+    items?: Array<string>;
   };
 
   type HandleInteraction = {
@@ -920,6 +930,13 @@ declare namespace Sent {
   };
 
   type ListSlashCommands = Record<string, never>;
+
+  type MarkPrivate = {
+    id?: number | `${bigint}`;
+    dismiss?: boolean;
+  };
+
+  type ListPrivate = Record<string, never>;
 
   type Attach = {
     sub?: number | `${bigint}`;
@@ -1167,6 +1184,7 @@ declare namespace Received {
     confirmText: string;
     confirmYes: string;
     confirmNo: string;
+    input?: Input;
   };
 
   type ButtonStyle =
@@ -1174,6 +1192,44 @@ declare namespace Received {
     | 'BUTTON_STYLE_PRIMARY'
     | 'BUTTON_STYLE_DANGER'
     | 'BUTTON_STYLE_UNAVAILABLE' | number;
+
+  type Input = {
+    kind: InputKind;
+    multiple: boolean;
+    options: Array<InputOption>;
+    initial: Array<string>;
+    placeholder: string;
+    minLength: number;
+    maxLength: number;
+    min: string;
+    max: string;
+    type: string;
+  };
+
+  type InputKind =
+    | 'INPUT_KIND_UNSPECIFIED'
+    | 'INPUT_KIND_SELECT'
+    | 'INPUT_KIND_OVERFLOW'
+    | 'INPUT_KIND_RADIO'
+    | 'INPUT_KIND_CHECKBOXES'
+    | 'INPUT_KIND_USER'
+    | 'INPUT_KIND_ROOM'
+    | 'INPUT_KIND_PUBLIC_ROOM'
+    | 'INPUT_KIND_DATE'
+    | 'INPUT_KIND_TIME'
+    | 'INPUT_KIND_TEXT'
+    | 'INPUT_KIND_MULTILINE'
+    | 'INPUT_KIND_EMAIL'
+    | 'INPUT_KIND_URL'
+    | 'INPUT_KIND_INTEGER'
+    | 'INPUT_KIND_DECIMAL' | number;
+
+  type InputOption = {
+    label: string;
+    value: string;
+    description: string;
+    group: string;
+  };
 
   type Summary = {
     id: number;
@@ -1228,6 +1284,66 @@ declare namespace Received {
     button?: Button;
     command: string;
     text: string;
+    thread: number;
+    item?: PrivateItem;
+    action: number;
+    values: Array<Value>;
+  };
+
+  type PrivateItem = {
+    id: number;
+    kind: PrivateKind;
+    version: number;
+    bot: number;
+    botName: string;
+    date: number;
+    conversation: number;
+    thread: number;
+    after: number;
+    text: string;
+    blocks?: Blocks;
+    seen: boolean;
+    trigger: number;
+    form?: Form;
+    state: FormState;
+    submission: number;
+  };
+
+  type PrivateKind =
+    | 'PRIVATE_KIND_UNSPECIFIED'
+    | 'PRIVATE_KIND_REPLY'
+    | 'PRIVATE_KIND_NOTICE'
+    | 'PRIVATE_KIND_FORM' | number;
+
+  type Form = {
+    title: string;
+    submit: string;
+    close: string;
+    fields: Array<FormField>;
+    json: string;
+    externalId: string;
+    notifyOnClose: boolean;
+    clearOnClose: boolean;
+    root: number;
+    below: number;
+  };
+
+  type FormField = {
+    text: string;
+    button?: Button;
+    hint: string;
+    required: boolean;
+    sends: boolean;
+    error: string;
+  };
+
+  type FormState =
+    | 'FORM_STATE_OPEN'
+    | 'FORM_STATE_SUBMITTED'
+    | 'FORM_STATE_ACCEPTED' | number;
+
+  type Value = {
+    items: Array<string>;
   };
 
   type Reply = {
@@ -1273,6 +1389,7 @@ declare namespace Received {
     mailFailures?: MailFailureList;
     forwarded: boolean;
     slashCommands?: SlashCommandList;
+    privateItems?: PrivateList;
   };
 
   type Class =
@@ -1840,6 +1957,10 @@ declare namespace Received {
     description: string;
     hint: string;
     bot: string;
+  };
+
+  type PrivateList = {
+    items: Array<PrivateItem>;
   };
 
   type Closing = {

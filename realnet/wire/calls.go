@@ -446,7 +446,7 @@ var callCodecs = slices.Concat([]*callCodec{
 }, activityCodecs, preferenceCodecs, fileCodecs, emojiCodecs, notifyCodecs, erasureCodecs,
 	botAndHookCodecs, offboardingCodecs,
 	signInCodecs, factorCodecs,
-	scheduledCodecs, userGroupCodecs, emailCodecs, interactionCodecs)
+	scheduledCodecs, userGroupCodecs, emailCodecs, interactionCodecs, privateItemCodecs)
 
 // codecsByType finds the codec of a command or query by its core type or by any of its protobuf oneof types.
 var codecsByType = func() map[reflect.Type]*callCodec {

@@ -13,15 +13,18 @@ var interactionCodecs = []*callCodec{
 	newCallCodec(
 		func(c chat.Interact) *Call_Interact {
 			return &Call_Interact{&Interact{In: encodeWhere(c.In), Seq: c.Seq, Version: c.Version, Button: c.Button,
-				Command: c.Command, Text: c.Text, Date: c.Date}}
+				Command: c.Command, Text: c.Text, Date: c.Date,
+				Thread: c.Thread, Item: c.Item, Submit: c.Submit, Values: encodeValues(c.Values)}}
 		},
 		func(w *Call) (chat.Interact, error) {
 			m := w.GetInteract()
 			return chat.Interact{In: decodeWhere(m.GetIn()), Seq: m.GetSeq(), Version: m.GetVersion(),
-				Button: m.GetButton(), Command: m.GetCommand(), Text: m.GetText(), Date: m.GetDate()}, nil
+				Button: m.GetButton(), Command: m.GetCommand(), Text: m.GetText(), Date: m.GetDate(),
+				Thread: m.GetThread(), Item: m.GetItem(), Submit: m.GetSubmit(), Values: decodeValues(m.GetValues())}, nil
 		},
 		func(c chat.Interact) error {
-			return errors.Join(text("conversation", c.In.Name), text("command", c.Command), longText("text", c.Text))
+			return errors.Join(text("conversation", c.In.Name), text("command", c.Command), longText("text", c.Text),
+				checkValues(c.Values))
 		},
 	),
 	newCallCodec(
@@ -115,7 +118,8 @@ func decodeBlocks(w *Blocks) (chat.EncodedBlocks, error) {
 func encodeButton(b chat.Button) *Button {
 	c := b.Confirm
 	return &Button{BlockId: b.BlockID, ActionId: b.ActionID, Label: b.Label, Value: b.Value, Url: b.URL,
-		Style: ButtonStyle(b.Style), ConfirmTitle: c.Title, ConfirmText: c.Text, ConfirmYes: c.Yes, ConfirmNo: c.No}
+		Style: ButtonStyle(b.Style), ConfirmTitle: c.Title, ConfirmText: c.Text, ConfirmYes: c.Yes, ConfirmNo: c.No,
+		Input: encodeInput(b.Input)}
 }
 
 // decodeButton treats a style of a later version as an unavailable control.
@@ -126,6 +130,7 @@ func decodeButton(w *Button) chat.Button {
 		Confirm: chat.Confirmation{
 			Title: w.GetConfirmTitle(), Text: w.GetConfirmText(), Yes: w.GetConfirmYes(), No: w.GetConfirmNo(),
 		},
+		Input: decodeInput(w.GetInput()),
 	}
 }
 
@@ -135,7 +140,8 @@ func encodeInteraction(in *chat.Interaction) *Interaction {
 	}
 	return &Interaction{Id: in.ID, Date: in.Date, User: uint64(in.User), UserName: in.UserName,
 		Conversation: uint64(in.Conversation), Room: in.Room, Seq: in.Seq, Version: in.Version,
-		Button: encodeButton(in.Button), Command: in.Command, Text: in.Text}
+		Button: encodeButton(in.Button), Command: in.Command, Text: in.Text, Thread: in.Thread,
+		Item: encodePrivateItem(in.Item), Action: uint32(in.Action), Values: encodeValues(in.Values)}
 }
 
 func decodeInteraction(w *Interaction) *chat.Interaction {
@@ -144,5 +150,7 @@ func decodeInteraction(w *Interaction) *chat.Interaction {
 	}
 	return &chat.Interaction{ID: w.GetId(), Date: w.GetDate(), User: chat.UID(w.GetUser()), UserName: w.GetUserName(),
 		Conversation: chat.ConversationID(w.GetConversation()), Room: w.GetRoom(), Seq: w.GetSeq(),
-		Version: w.GetVersion(), Button: decodeButton(w.GetButton()), Command: w.GetCommand(), Text: w.GetText()}
+		Version: w.GetVersion(), Button: decodeButton(w.GetButton()), Command: w.GetCommand(), Text: w.GetText(),
+		Thread: w.GetThread(), Item: decodePrivateItem(w.GetItem()), Action: chat.FormAction(enumByte(w.GetAction())),
+		Values: decodeValues(w.GetValues())}
 }

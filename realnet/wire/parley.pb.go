@@ -1256,6 +1256,196 @@ func (ButtonStyle) EnumDescriptor() ([]byte, []int) {
 	return file_parley_proto_rawDescGZIP(), []int{20}
 }
 
+// InputKind says what the items of a value are. Treat a control of an unknown kind as unavailable.
+type InputKind int32
+
+const (
+	InputKind_INPUT_KIND_UNSPECIFIED InputKind = 0
+	InputKind_INPUT_KIND_SELECT      InputKind = 1 // InputOption.value, as for the next three
+	InputKind_INPUT_KIND_OVERFLOW    InputKind = 2 // a menu of actions, which keeps no value
+	InputKind_INPUT_KIND_RADIO       InputKind = 3
+	InputKind_INPUT_KIND_CHECKBOXES  InputKind = 4
+	InputKind_INPUT_KIND_USER        InputKind = 5 // an account name
+	InputKind_INPUT_KIND_ROOM        InputKind = 6 // a room name, such as "#ops"
+	InputKind_INPUT_KIND_PUBLIC_ROOM InputKind = 7
+	InputKind_INPUT_KIND_DATE        InputKind = 8  // such as "2027-01-31"
+	InputKind_INPUT_KIND_TIME        InputKind = 9  // such as "23:59"
+	InputKind_INPUT_KIND_TEXT        InputKind = 10 // one line. This and the following kinds occur only in forms
+	InputKind_INPUT_KIND_MULTILINE   InputKind = 11
+	InputKind_INPUT_KIND_EMAIL       InputKind = 12
+	InputKind_INPUT_KIND_URL         InputKind = 13
+	InputKind_INPUT_KIND_INTEGER     InputKind = 14
+	InputKind_INPUT_KIND_DECIMAL     InputKind = 15
+)
+
+// Enum value maps for InputKind.
+var (
+	InputKind_name = map[int32]string{
+		0:  "INPUT_KIND_UNSPECIFIED",
+		1:  "INPUT_KIND_SELECT",
+		2:  "INPUT_KIND_OVERFLOW",
+		3:  "INPUT_KIND_RADIO",
+		4:  "INPUT_KIND_CHECKBOXES",
+		5:  "INPUT_KIND_USER",
+		6:  "INPUT_KIND_ROOM",
+		7:  "INPUT_KIND_PUBLIC_ROOM",
+		8:  "INPUT_KIND_DATE",
+		9:  "INPUT_KIND_TIME",
+		10: "INPUT_KIND_TEXT",
+		11: "INPUT_KIND_MULTILINE",
+		12: "INPUT_KIND_EMAIL",
+		13: "INPUT_KIND_URL",
+		14: "INPUT_KIND_INTEGER",
+		15: "INPUT_KIND_DECIMAL",
+	}
+	InputKind_value = map[string]int32{
+		"INPUT_KIND_UNSPECIFIED": 0,
+		"INPUT_KIND_SELECT":      1,
+		"INPUT_KIND_OVERFLOW":    2,
+		"INPUT_KIND_RADIO":       3,
+		"INPUT_KIND_CHECKBOXES":  4,
+		"INPUT_KIND_USER":        5,
+		"INPUT_KIND_ROOM":        6,
+		"INPUT_KIND_PUBLIC_ROOM": 7,
+		"INPUT_KIND_DATE":        8,
+		"INPUT_KIND_TIME":        9,
+		"INPUT_KIND_TEXT":        10,
+		"INPUT_KIND_MULTILINE":   11,
+		"INPUT_KIND_EMAIL":       12,
+		"INPUT_KIND_URL":         13,
+		"INPUT_KIND_INTEGER":     14,
+		"INPUT_KIND_DECIMAL":     15,
+	}
+)
+
+func (x InputKind) Enum() *InputKind {
+	p := new(InputKind)
+	*p = x
+	return p
+}
+
+func (x InputKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (InputKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[21].Descriptor()
+}
+
+func (InputKind) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[21]
+}
+
+func (x InputKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use InputKind.Descriptor instead.
+func (InputKind) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{21}
+}
+
+type PrivateKind int32
+
+const (
+	PrivateKind_PRIVATE_KIND_UNSPECIFIED PrivateKind = 0
+	PrivateKind_PRIVATE_KIND_REPLY       PrivateKind = 1
+	PrivateKind_PRIVATE_KIND_NOTICE      PrivateKind = 2
+	PrivateKind_PRIVATE_KIND_FORM        PrivateKind = 3
+)
+
+// Enum value maps for PrivateKind.
+var (
+	PrivateKind_name = map[int32]string{
+		0: "PRIVATE_KIND_UNSPECIFIED",
+		1: "PRIVATE_KIND_REPLY",
+		2: "PRIVATE_KIND_NOTICE",
+		3: "PRIVATE_KIND_FORM",
+	}
+	PrivateKind_value = map[string]int32{
+		"PRIVATE_KIND_UNSPECIFIED": 0,
+		"PRIVATE_KIND_REPLY":       1,
+		"PRIVATE_KIND_NOTICE":      2,
+		"PRIVATE_KIND_FORM":        3,
+	}
+)
+
+func (x PrivateKind) Enum() *PrivateKind {
+	p := new(PrivateKind)
+	*p = x
+	return p
+}
+
+func (x PrivateKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PrivateKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[22].Descriptor()
+}
+
+func (PrivateKind) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[22]
+}
+
+func (x PrivateKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PrivateKind.Descriptor instead.
+func (PrivateKind) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{22}
+}
+
+type FormState int32
+
+const (
+	FormState_FORM_STATE_OPEN      FormState = 0
+	FormState_FORM_STATE_SUBMITTED FormState = 1 // the bot has not answered yet
+	FormState_FORM_STATE_ACCEPTED  FormState = 2
+)
+
+// Enum value maps for FormState.
+var (
+	FormState_name = map[int32]string{
+		0: "FORM_STATE_OPEN",
+		1: "FORM_STATE_SUBMITTED",
+		2: "FORM_STATE_ACCEPTED",
+	}
+	FormState_value = map[string]int32{
+		"FORM_STATE_OPEN":      0,
+		"FORM_STATE_SUBMITTED": 1,
+		"FORM_STATE_ACCEPTED":  2,
+	}
+)
+
+func (x FormState) Enum() *FormState {
+	p := new(FormState)
+	*p = x
+	return p
+}
+
+func (x FormState) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FormState) Descriptor() protoreflect.EnumDescriptor {
+	return file_parley_proto_enumTypes[23].Descriptor()
+}
+
+func (FormState) Type() protoreflect.EnumType {
+	return &file_parley_proto_enumTypes[23]
+}
+
+func (x FormState) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FormState.Descriptor instead.
+func (FormState) EnumDescriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{23}
+}
+
 type TunnelFrame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	To            uint64                 `protobuf:"varint,1,opt,name=to,proto3" json:"to,omitempty"`
@@ -4734,6 +4924,8 @@ type Call struct {
 	//	*Call_HandleInteraction
 	//	*Call_SetSlashCommand
 	//	*Call_ListSlashCommands
+	//	*Call_MarkPrivate
+	//	*Call_ListPrivate
 	What          isCall_What `protobuf_oneof:"what"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5943,6 +6135,24 @@ func (x *Call) GetListSlashCommands() *ListSlashCommands {
 	return nil
 }
 
+func (x *Call) GetMarkPrivate() *MarkPrivate {
+	if x != nil {
+		if x, ok := x.What.(*Call_MarkPrivate); ok {
+			return x.MarkPrivate
+		}
+	}
+	return nil
+}
+
+func (x *Call) GetListPrivate() *ListPrivate {
+	if x != nil {
+		if x, ok := x.What.(*Call_ListPrivate); ok {
+			return x.ListPrivate
+		}
+	}
+	return nil
+}
+
 type isCall_What interface {
 	isCall_What()
 }
@@ -6419,6 +6629,14 @@ type Call_ListSlashCommands struct {
 	ListSlashCommands *ListSlashCommands `protobuf:"bytes,1603,opt,name=list_slash_commands,json=listSlashCommands,proto3,oneof"`
 }
 
+type Call_MarkPrivate struct {
+	MarkPrivate *MarkPrivate `protobuf:"bytes,1604,opt,name=mark_private,json=markPrivate,proto3,oneof"`
+}
+
+type Call_ListPrivate struct {
+	ListPrivate *ListPrivate `protobuf:"bytes,1605,opt,name=list_private,json=listPrivate,proto3,oneof"`
+}
+
 func (*Call_Signup) isCall_What() {}
 
 func (*Call_Login) isCall_What() {}
@@ -6654,6 +6872,10 @@ func (*Call_HandleInteraction) isCall_What() {}
 func (*Call_SetSlashCommand) isCall_What() {}
 
 func (*Call_ListSlashCommands) isCall_What() {}
+
+func (*Call_MarkPrivate) isCall_What() {}
+
+func (*Call_ListPrivate) isCall_What() {}
 
 // SignIn is a login without a password. The result's label is the account's name, and sent says that the account is new.
 type SignIn struct {
@@ -13148,6 +13370,7 @@ type Reply struct {
 	MailFailures  *MailFailureList       `protobuf:"bytes,961,opt,name=mail_failures,json=mailFailures,proto3" json:"mail_failures,omitempty"`     // ListMailFailures
 	Forwarded     bool                   `protobuf:"varint,980,opt,name=forwarded,proto3" json:"forwarded,omitempty"`                              // the reply is the leader's: see Call.forward_to
 	SlashCommands *SlashCommandList      `protobuf:"bytes,1600,opt,name=slash_commands,json=slashCommands,proto3" json:"slash_commands,omitempty"` // ListSlashCommands
+	PrivateItems  *PrivateList           `protobuf:"bytes,1601,opt,name=private_items,json=privateItems,proto3" json:"private_items,omitempty"`    // ListPrivate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13472,6 +13695,13 @@ func (x *Reply) GetForwarded() bool {
 func (x *Reply) GetSlashCommands() *SlashCommandList {
 	if x != nil {
 		return x.SlashCommands
+	}
+	return nil
+}
+
+func (x *Reply) GetPrivateItems() *PrivateList {
+	if x != nil {
+		return x.PrivateItems
 	}
 	return nil
 }
@@ -14433,7 +14663,7 @@ type Push struct {
 	Check             uint64                 `protobuf:"varint,14,opt,name=check,proto3" json:"check,omitempty"`                                                     // as in Reply
 	Activity          *ActivityChange        `protobuf:"bytes,210,opt,name=activity,proto3" json:"activity,omitempty"`                                               // instead of an event
 	Typist            *Typist                `protobuf:"bytes,211,opt,name=typist,proto3" json:"typist,omitempty"`                                                   // instead of an event
-	NotifyChanged     bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"`               // instead of an event: the answer to ShowNotify or ListChoices has changed
+	NotifyChanged     bool                   `protobuf:"varint,250,opt,name=notify_changed,json=notifyChanged,proto3" json:"notify_changed,omitempty"`               // instead of an event: the answer to ShowNotify, ListChoices or ListPrivate has changed
 	Erased            bool                   `protobuf:"varint,270,opt,name=erased,proto3" json:"erased,omitempty"`                                                  // instead of an event: the answer to ListErased may have changed, or a retention has
 	UserGroupsChanged bool                   `protobuf:"varint,930,opt,name=user_groups_changed,json=userGroupsChanged,proto3" json:"user_groups_changed,omitempty"` // the same for ListUserGroups; only to clients that know feature level 10
 	Interaction       *Interaction           `protobuf:"bytes,1600,opt,name=interaction,proto3" json:"interaction,omitempty"`                                        // what an interaction event announces, if it can still be claimed
@@ -25351,6 +25581,7 @@ type Button struct {
 	ConfirmText   string `protobuf:"bytes,8,opt,name=confirm_text,json=confirmText,proto3" json:"confirm_text,omitempty"`
 	ConfirmYes    string `protobuf:"bytes,9,opt,name=confirm_yes,json=confirmYes,proto3" json:"confirm_yes,omitempty"`
 	ConfirmNo     string `protobuf:"bytes,10,opt,name=confirm_no,json=confirmNo,proto3" json:"confirm_no,omitempty"`
+	Input         *Input `protobuf:"bytes,11,opt,name=input,proto3" json:"input,omitempty"` // makes it a menu or input field. Its style is then unavailable, for the sake of older clients
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -25455,16 +25686,28 @@ func (x *Button) GetConfirmNo() string {
 	return ""
 }
 
-// Interact clicks a button or, if seq is 0, runs a slash command.
+func (x *Button) GetInput() *Input {
+	if x != nil {
+		return x.Input
+	}
+	return nil
+}
+
+// Interact uses a control of a message or private item or, if seq and item are 0, runs a slash command.
 type Interact struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	In            *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
-	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // the larger of index and edited, of the message as it was displayed
-	Button        uint64                 `protobuf:"varint,4,opt,name=button,proto3" json:"button,omitempty"`   // counted from 0
-	Command       string                 `protobuf:"bytes,5,opt,name=command,proto3" json:"command,omitempty"`  // such as "/deploy"
-	Text          string                 `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
-	Date          int64                  `protobuf:"varint,7,opt,name=date,proto3" json:"date,omitempty"` // when the user acted; the call is rejected a minute later
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	In      *Where                 `protobuf:"bytes,1,opt,name=in,proto3" json:"in,omitempty"`
+	Seq     uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Version uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"` // the larger of index and edited, of the message as it was displayed
+	Button  uint64                 `protobuf:"varint,4,opt,name=button,proto3" json:"button,omitempty"`   // counted from 0
+	Command string                 `protobuf:"bytes,5,opt,name=command,proto3" json:"command,omitempty"`  // such as "/deploy"
+	Text    string                 `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`
+	Date    int64                  `protobuf:"varint,7,opt,name=date,proto3" json:"date,omitempty"` // when the user acted; the call is rejected a minute later
+	// These need feature level 14.
+	Thread        uint64   `protobuf:"varint,8,opt,name=thread,proto3" json:"thread,omitempty"`  // of a slash command: the seq of the thread's first message
+	Item          uint64   `protobuf:"varint,9,opt,name=item,proto3" json:"item,omitempty"`      // a private reply or form, instead of in and seq
+	Submit        bool     `protobuf:"varint,10,opt,name=submit,proto3" json:"submit,omitempty"` // submits that form, instead of clicking button
+	Values        []*Value `protobuf:"bytes,11,rep,name=values,proto3" json:"values,omitempty"`  // the current value of each control, by index
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -25548,6 +25791,34 @@ func (x *Interact) GetDate() int64 {
 	return 0
 }
 
+func (x *Interact) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Interact) GetItem() uint64 {
+	if x != nil {
+		return x.Item
+	}
+	return 0
+}
+
+func (x *Interact) GetSubmit() bool {
+	if x != nil {
+		return x.Submit
+	}
+	return false
+}
+
+func (x *Interact) GetValues() []*Value {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
 type HandleInteraction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -25614,6 +25885,10 @@ type Interaction struct {
 	Button        *Button                `protobuf:"bytes,9,opt,name=button,proto3" json:"button,omitempty"`
 	Command       string                 `protobuf:"bytes,10,opt,name=command,proto3" json:"command,omitempty"`
 	Text          string                 `protobuf:"bytes,11,opt,name=text,proto3" json:"text,omitempty"`
+	Thread        uint64                 `protobuf:"varint,12,opt,name=thread,proto3" json:"thread,omitempty"`
+	Item          *PrivateItem           `protobuf:"bytes,13,opt,name=item,proto3" json:"item,omitempty"`
+	Action        uint32                 `protobuf:"varint,14,opt,name=action,proto3" json:"action,omitempty"` // a chat.FormAction
+	Values        []*Value               `protobuf:"bytes,15,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -25723,6 +25998,34 @@ func (x *Interaction) GetText() string {
 		return x.Text
 	}
 	return ""
+}
+
+func (x *Interaction) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Interaction) GetItem() *PrivateItem {
+	if x != nil {
+		return x.Item
+	}
+	return nil
+}
+
+func (x *Interaction) GetAction() uint32 {
+	if x != nil {
+		return x.Action
+	}
+	return 0
+}
+
+func (x *Interaction) GetValues() []*Value {
+	if x != nil {
+		return x.Values
+	}
+	return nil
 }
 
 type SlashCommand struct {
@@ -25924,6 +26227,735 @@ func (x *SlashCommandList) GetCommands() []*SlashCommand {
 		return x.Commands
 	}
 	return nil
+}
+
+// Input describes the value of a menu or input field. Its strings are plain text.
+type Input struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          InputKind              `protobuf:"varint,1,opt,name=kind,proto3,enum=parley.v1.InputKind" json:"kind,omitempty"`
+	Multiple      bool                   `protobuf:"varint,2,opt,name=multiple,proto3" json:"multiple,omitempty"` // the value may have several items
+	Options       []*InputOption         `protobuf:"bytes,3,rep,name=options,proto3" json:"options,omitempty"`
+	Initial       []string               `protobuf:"bytes,4,rep,name=initial,proto3" json:"initial,omitempty"` // as Value.items
+	Placeholder   string                 `protobuf:"bytes,5,opt,name=placeholder,proto3" json:"placeholder,omitempty"`
+	MinLength     uint64                 `protobuf:"varint,6,opt,name=min_length,json=minLength,proto3" json:"min_length,omitempty"` // in code points
+	MaxLength     uint64                 `protobuf:"varint,7,opt,name=max_length,json=maxLength,proto3" json:"max_length,omitempty"` // in code points or, with multiple, in items; 0: only the general limit
+	Min           string                 `protobuf:"bytes,8,opt,name=min,proto3" json:"min,omitempty"`                               // of a number; empty: none
+	Max           string                 `protobuf:"bytes,9,opt,name=max,proto3" json:"max,omitempty"`
+	Type          string                 `protobuf:"bytes,10,opt,name=type,proto3" json:"type,omitempty"` // the bot's own name for the kind
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Input) Reset() {
+	*x = Input{}
+	mi := &file_parley_proto_msgTypes[301]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Input) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Input) ProtoMessage() {}
+
+func (x *Input) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[301]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Input.ProtoReflect.Descriptor instead.
+func (*Input) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{301}
+}
+
+func (x *Input) GetKind() InputKind {
+	if x != nil {
+		return x.Kind
+	}
+	return InputKind_INPUT_KIND_UNSPECIFIED
+}
+
+func (x *Input) GetMultiple() bool {
+	if x != nil {
+		return x.Multiple
+	}
+	return false
+}
+
+func (x *Input) GetOptions() []*InputOption {
+	if x != nil {
+		return x.Options
+	}
+	return nil
+}
+
+func (x *Input) GetInitial() []string {
+	if x != nil {
+		return x.Initial
+	}
+	return nil
+}
+
+func (x *Input) GetPlaceholder() string {
+	if x != nil {
+		return x.Placeholder
+	}
+	return ""
+}
+
+func (x *Input) GetMinLength() uint64 {
+	if x != nil {
+		return x.MinLength
+	}
+	return 0
+}
+
+func (x *Input) GetMaxLength() uint64 {
+	if x != nil {
+		return x.MaxLength
+	}
+	return 0
+}
+
+func (x *Input) GetMin() string {
+	if x != nil {
+		return x.Min
+	}
+	return ""
+}
+
+func (x *Input) GetMax() string {
+	if x != nil {
+		return x.Max
+	}
+	return ""
+}
+
+func (x *Input) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+type InputOption struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Label         string                 `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Description   string                 `protobuf:"bytes,3,opt,name=description,proto3" json:"description,omitempty"`
+	Group         string                 `protobuf:"bytes,4,opt,name=group,proto3" json:"group,omitempty"` // a heading for adjacent options
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InputOption) Reset() {
+	*x = InputOption{}
+	mi := &file_parley_proto_msgTypes[302]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InputOption) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InputOption) ProtoMessage() {}
+
+func (x *InputOption) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[302]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InputOption.ProtoReflect.Descriptor instead.
+func (*InputOption) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{302}
+}
+
+func (x *InputOption) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *InputOption) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *InputOption) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *InputOption) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
+type Value struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []string               `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Value) Reset() {
+	*x = Value{}
+	mi := &file_parley_proto_msgTypes[303]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Value) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Value) ProtoMessage() {}
+
+func (x *Value) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[303]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Value.ProtoReflect.Descriptor instead.
+func (*Value) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{303}
+}
+
+func (x *Value) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+// ListPrivate asks for the account's private items. Push.notify_changed says when to ask again.
+type ListPrivate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListPrivate) Reset() {
+	*x = ListPrivate{}
+	mi := &file_parley_proto_msgTypes[304]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListPrivate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListPrivate) ProtoMessage() {}
+
+func (x *ListPrivate) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[304]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListPrivate.ProtoReflect.Descriptor instead.
+func (*ListPrivate) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{304}
+}
+
+type PrivateList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []*PrivateItem         `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"` // oldest first
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrivateList) Reset() {
+	*x = PrivateList{}
+	mi := &file_parley_proto_msgTypes[305]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrivateList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrivateList) ProtoMessage() {}
+
+func (x *PrivateList) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[305]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrivateList.ProtoReflect.Descriptor instead.
+func (*PrivateList) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{305}
+}
+
+func (x *PrivateList) GetItems() []*PrivateItem {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+// MarkPrivate marks an item as seen, or dismisses it. Dismissing a form closes it.
+type MarkPrivate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Dismiss       bool                   `protobuf:"varint,2,opt,name=dismiss,proto3" json:"dismiss,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MarkPrivate) Reset() {
+	*x = MarkPrivate{}
+	mi := &file_parley_proto_msgTypes[306]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MarkPrivate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MarkPrivate) ProtoMessage() {}
+
+func (x *MarkPrivate) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[306]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MarkPrivate.ProtoReflect.Descriptor instead.
+func (*MarkPrivate) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{306}
+}
+
+func (x *MarkPrivate) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *MarkPrivate) GetDismiss() bool {
+	if x != nil {
+		return x.Dismiss
+	}
+	return false
+}
+
+// PrivateItem is a reply, notice or form that only one user can see.
+type PrivateItem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Kind          PrivateKind            `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.PrivateKind" json:"kind,omitempty"`
+	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	Bot           uint64                 `protobuf:"varint,4,opt,name=bot,proto3" json:"bot,omitempty"`
+	BotName       string                 `protobuf:"bytes,5,opt,name=bot_name,json=botName,proto3" json:"bot_name,omitempty"`
+	Date          int64                  `protobuf:"varint,6,opt,name=date,proto3" json:"date,omitempty"`
+	Conversation  uint64                 `protobuf:"varint,7,opt,name=conversation,proto3" json:"conversation,omitempty"` // may be 0 for a form
+	Thread        uint64                 `protobuf:"varint,8,opt,name=thread,proto3" json:"thread,omitempty"`             // the seq of the thread's first message, or 0
+	After         uint64                 `protobuf:"varint,9,opt,name=after,proto3" json:"after,omitempty"`               // the seq of the message below which it is shown
+	Text          string                 `protobuf:"bytes,10,opt,name=text,proto3" json:"text,omitempty"`                 // the markup of a reply, the plain text of a notice, or an error about a whole form
+	Blocks        *Blocks                `protobuf:"bytes,11,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	Seen          bool                   `protobuf:"varint,12,opt,name=seen,proto3" json:"seen,omitempty"`
+	Trigger       uint64                 `protobuf:"varint,13,opt,name=trigger,proto3" json:"trigger,omitempty"` // the interaction (Result.cursor) that led to it. Forms with the same trigger are one stack
+	Form          *Form                  `protobuf:"bytes,14,opt,name=form,proto3" json:"form,omitempty"`        // absent once it is accepted
+	State         FormState              `protobuf:"varint,15,opt,name=state,proto3,enum=parley.v1.FormState" json:"state,omitempty"`
+	Submission    uint64                 `protobuf:"varint,16,opt,name=submission,proto3" json:"submission,omitempty"` // the interaction that last submitted the form
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PrivateItem) Reset() {
+	*x = PrivateItem{}
+	mi := &file_parley_proto_msgTypes[307]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PrivateItem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PrivateItem) ProtoMessage() {}
+
+func (x *PrivateItem) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[307]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PrivateItem.ProtoReflect.Descriptor instead.
+func (*PrivateItem) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{307}
+}
+
+func (x *PrivateItem) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetKind() PrivateKind {
+	if x != nil {
+		return x.Kind
+	}
+	return PrivateKind_PRIVATE_KIND_UNSPECIFIED
+}
+
+func (x *PrivateItem) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetBot() uint64 {
+	if x != nil {
+		return x.Bot
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetBotName() string {
+	if x != nil {
+		return x.BotName
+	}
+	return ""
+}
+
+func (x *PrivateItem) GetDate() int64 {
+	if x != nil {
+		return x.Date
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetConversation() uint64 {
+	if x != nil {
+		return x.Conversation
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *PrivateItem) GetBlocks() *Blocks {
+	if x != nil {
+		return x.Blocks
+	}
+	return nil
+}
+
+func (x *PrivateItem) GetSeen() bool {
+	if x != nil {
+		return x.Seen
+	}
+	return false
+}
+
+func (x *PrivateItem) GetTrigger() uint64 {
+	if x != nil {
+		return x.Trigger
+	}
+	return 0
+}
+
+func (x *PrivateItem) GetForm() *Form {
+	if x != nil {
+		return x.Form
+	}
+	return nil
+}
+
+func (x *PrivateItem) GetState() FormState {
+	if x != nil {
+		return x.State
+	}
+	return FormState_FORM_STATE_OPEN
+}
+
+func (x *PrivateItem) GetSubmission() uint64 {
+	if x != nil {
+		return x.Submission
+	}
+	return 0
+}
+
+type Form struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Title  string                 `protobuf:"bytes,1,opt,name=title,proto3" json:"title,omitempty"`
+	Submit string                 `protobuf:"bytes,2,opt,name=submit,proto3" json:"submit,omitempty"` // the button's label; empty: the form can't be submitted
+	Close  string                 `protobuf:"bytes,3,opt,name=close,proto3" json:"close,omitempty"`   // the button's label; empty: the client's default
+	Fields []*FormField           `protobuf:"bytes,4,rep,name=fields,proto3" json:"fields,omitempty"`
+	// Only the bot gets these.
+	Json          string `protobuf:"bytes,5,opt,name=json,proto3" json:"json,omitempty"`
+	ExternalId    string `protobuf:"bytes,6,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"`
+	NotifyOnClose bool   `protobuf:"varint,7,opt,name=notify_on_close,json=notifyOnClose,proto3" json:"notify_on_close,omitempty"`
+	ClearOnClose  bool   `protobuf:"varint,8,opt,name=clear_on_close,json=clearOnClose,proto3" json:"clear_on_close,omitempty"`
+	Root          uint64 `protobuf:"varint,9,opt,name=root,proto3" json:"root,omitempty"`
+	Below         uint64 `protobuf:"varint,10,opt,name=below,proto3" json:"below,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Form) Reset() {
+	*x = Form{}
+	mi := &file_parley_proto_msgTypes[308]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Form) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Form) ProtoMessage() {}
+
+func (x *Form) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[308]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Form.ProtoReflect.Descriptor instead.
+func (*Form) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{308}
+}
+
+func (x *Form) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *Form) GetSubmit() string {
+	if x != nil {
+		return x.Submit
+	}
+	return ""
+}
+
+func (x *Form) GetClose() string {
+	if x != nil {
+		return x.Close
+	}
+	return ""
+}
+
+func (x *Form) GetFields() []*FormField {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+func (x *Form) GetJson() string {
+	if x != nil {
+		return x.Json
+	}
+	return ""
+}
+
+func (x *Form) GetExternalId() string {
+	if x != nil {
+		return x.ExternalId
+	}
+	return ""
+}
+
+func (x *Form) GetNotifyOnClose() bool {
+	if x != nil {
+		return x.NotifyOnClose
+	}
+	return false
+}
+
+func (x *Form) GetClearOnClose() bool {
+	if x != nil {
+		return x.ClearOnClose
+	}
+	return false
+}
+
+func (x *Form) GetRoot() uint64 {
+	if x != nil {
+		return x.Root
+	}
+	return 0
+}
+
+func (x *Form) GetBelow() uint64 {
+	if x != nil {
+		return x.Below
+	}
+	return 0
+}
+
+type FormField struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`     // message markup, which precedes the control
+	Button        *Button                `protobuf:"bytes,2,opt,name=button,proto3" json:"button,omitempty"` // absent if the field is only text
+	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"`
+	Required      bool                   `protobuf:"varint,4,opt,name=required,proto3" json:"required,omitempty"`
+	Sends         bool                   `protobuf:"varint,5,opt,name=sends,proto3" json:"sends,omitempty"` // using the control sends a click
+	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`  // the bot's objection to the last submission
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormField) Reset() {
+	*x = FormField{}
+	mi := &file_parley_proto_msgTypes[309]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormField) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormField) ProtoMessage() {}
+
+func (x *FormField) ProtoReflect() protoreflect.Message {
+	mi := &file_parley_proto_msgTypes[309]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormField.ProtoReflect.Descriptor instead.
+func (*FormField) Descriptor() ([]byte, []int) {
+	return file_parley_proto_rawDescGZIP(), []int{309}
+}
+
+func (x *FormField) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *FormField) GetButton() *Button {
+	if x != nil {
+		return x.Button
+	}
+	return nil
+}
+
+func (x *FormField) GetHint() string {
+	if x != nil {
+		return x.Hint
+	}
+	return ""
+}
+
+func (x *FormField) GetRequired() bool {
+	if x != nil {
+		return x.Required
+	}
+	return false
+}
+
+func (x *FormField) GetSends() bool {
+	if x != nil {
+		return x.Sends
+	}
+	return false
+}
+
+func (x *FormField) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
 }
 
 var File_parley_proto protoreflect.FileDescriptor
@@ -26190,7 +27222,7 @@ const file_parley_proto_rawDesc = "" +
 	"\bprotocol\x18\x01 \x01(\rR\bprotocol\x12\x14\n" +
 	"\x05agent\x18\x02 \x01(\tR\x05agent\x12\x18\n" +
 	"\acluster\x18\x03 \x01(\fR\acluster\x12%\n" +
-	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xf19\n" +
+	"\x0efollow_members\x18P \x01(\bR\rfollowMembers\"\xed:\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\fR\x06device\x12\x16\n" +
@@ -26351,7 +27383,9 @@ const file_parley_proto_rawDesc = "" +
 	"\binteract\x18\xc0\f \x01(\v2\x13.parley.v1.InteractH\x00R\binteract\x12N\n" +
 	"\x12handle_interaction\x18\xc1\f \x01(\v2\x1c.parley.v1.HandleInteractionH\x00R\x11handleInteraction\x12I\n" +
 	"\x11set_slash_command\x18\xc2\f \x01(\v2\x1a.parley.v1.SetSlashCommandH\x00R\x0fsetSlashCommand\x12O\n" +
-	"\x13list_slash_commands\x18\xc3\f \x01(\v2\x1c.parley.v1.ListSlashCommandsH\x00R\x11listSlashCommandsB\x06\n" +
+	"\x13list_slash_commands\x18\xc3\f \x01(\v2\x1c.parley.v1.ListSlashCommandsH\x00R\x11listSlashCommands\x12<\n" +
+	"\fmark_private\x18\xc4\f \x01(\v2\x16.parley.v1.MarkPrivateH\x00R\vmarkPrivate\x12<\n" +
+	"\flist_private\x18\xc5\f \x01(\v2\x16.parley.v1.ListPrivateH\x00R\vlistPrivateB\x06\n" +
 	"\x04what\"b\n" +
 	"\x06SignIn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
@@ -26851,7 +27885,7 @@ const file_parley_proto_rawDesc = "" +
 	"\remoji_version\x18\xb6\a \x01(\fR\femojiVersion\x12\x13\n" +
 	"\x04mail\x18\xe2\t \x01(\bR\x04mail\x12 \n" +
 	"\vmail_resets\x18\xe3\t \x01(\bR\n" +
-	"mailResets\"\xe1\r\n" +
+	"mailResets\"\x9f\x0e\n" +
 	"\x05Reply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12&\n" +
 	"\x05class\x18\x02 \x01(\x0e2\x10.parley.v1.ClassR\x05class\x12\x12\n" +
@@ -26898,7 +27932,8 @@ const file_parley_proto_rawDesc = "" +
 	"\x05email\x18\xc0\a \x01(\v2\x15.parley.v1.EmailStateR\x05email\x12@\n" +
 	"\rmail_failures\x18\xc1\a \x01(\v2\x1a.parley.v1.MailFailureListR\fmailFailures\x12\x1d\n" +
 	"\tforwarded\x18\xd4\a \x01(\bR\tforwarded\x12C\n" +
-	"\x0eslash_commands\x18\xc0\f \x01(\v2\x1b.parley.v1.SlashCommandListR\rslashCommands\"\xcf\x03\n" +
+	"\x0eslash_commands\x18\xc0\f \x01(\v2\x1b.parley.v1.SlashCommandListR\rslashCommands\x12<\n" +
+	"\rprivate_items\x18\xc1\f \x01(\v2\x16.parley.v1.PrivateListR\fprivateItems\"\xcf\x03\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x10\n" +
 	"\x03uid\x18\x02 \x01(\x04R\x03uid\x12\x1c\n" +
@@ -27922,7 +28957,7 @@ const file_parley_proto_rawDesc = "" +
 	"\afailure\x18\a \x01(\tR\afailure\"I\n" +
 	"\x06Blocks\x12\x12\n" +
 	"\x04json\x18\x01 \x01(\tR\x04json\x12+\n" +
-	"\abuttons\x18\x02 \x03(\v2\x11.parley.v1.ButtonR\abuttons\"\xb4\x02\n" +
+	"\abuttons\x18\x02 \x03(\v2\x11.parley.v1.ButtonR\abuttons\"\xdc\x02\n" +
 	"\x06Button\x12\x19\n" +
 	"\bblock_id\x18\x01 \x01(\tR\ablockId\x12\x1b\n" +
 	"\taction_id\x18\x02 \x01(\tR\bactionId\x12\x14\n" +
@@ -27936,7 +28971,8 @@ const file_parley_proto_rawDesc = "" +
 	"confirmYes\x12\x1d\n" +
 	"\n" +
 	"confirm_no\x18\n" +
-	" \x01(\tR\tconfirmNo\"\xb2\x01\n" +
+	" \x01(\tR\tconfirmNo\x12&\n" +
+	"\x05input\x18\v \x01(\v2\x10.parley.v1.InputR\x05input\"\xa0\x02\n" +
 	"\bInteract\x12 \n" +
 	"\x02in\x18\x01 \x01(\v2\x10.parley.v1.WhereR\x02in\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -27944,10 +28980,15 @@ const file_parley_proto_rawDesc = "" +
 	"\x06button\x18\x04 \x01(\x04R\x06button\x12\x18\n" +
 	"\acommand\x18\x05 \x01(\tR\acommand\x12\x12\n" +
 	"\x04text\x18\x06 \x01(\tR\x04text\x12\x12\n" +
-	"\x04date\x18\a \x01(\x03R\x04date\"7\n" +
+	"\x04date\x18\a \x01(\x03R\x04date\x12\x16\n" +
+	"\x06thread\x18\b \x01(\x04R\x06thread\x12\x12\n" +
+	"\x04item\x18\t \x01(\x04R\x04item\x12\x16\n" +
+	"\x06submit\x18\n" +
+	" \x01(\bR\x06submit\x12(\n" +
+	"\x06values\x18\v \x03(\v2\x10.parley.v1.ValueR\x06values\"7\n" +
 	"\x11HandleInteraction\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
-	"\x04step\x18\x02 \x01(\rR\x04step\"\x9f\x02\n" +
+	"\x04step\x18\x02 \x01(\rR\x04step\"\xa5\x03\n" +
 	"\vInteraction\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\x03R\x04date\x12\x12\n" +
@@ -27960,7 +29001,11 @@ const file_parley_proto_rawDesc = "" +
 	"\x06button\x18\t \x01(\v2\x11.parley.v1.ButtonR\x06button\x12\x18\n" +
 	"\acommand\x18\n" +
 	" \x01(\tR\acommand\x12\x12\n" +
-	"\x04text\x18\v \x01(\tR\x04text\"j\n" +
+	"\x04text\x18\v \x01(\tR\x04text\x12\x16\n" +
+	"\x06thread\x18\f \x01(\x04R\x06thread\x12*\n" +
+	"\x04item\x18\r \x01(\v2\x16.parley.v1.PrivateItemR\x04item\x12\x16\n" +
+	"\x06action\x18\x0e \x01(\rR\x06action\x12(\n" +
+	"\x06values\x18\x0f \x03(\v2\x10.parley.v1.ValueR\x06values\"j\n" +
 	"\fSlashCommand\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x12\n" +
@@ -27971,7 +29016,74 @@ const file_parley_proto_rawDesc = "" +
 	"\x06remove\x18\x02 \x01(\bR\x06remove\"\x13\n" +
 	"\x11ListSlashCommands\"G\n" +
 	"\x10SlashCommandList\x123\n" +
-	"\bcommands\x18\x01 \x03(\v2\x17.parley.v1.SlashCommandR\bcommands*\xaa\x02\n" +
+	"\bcommands\x18\x01 \x03(\v2\x17.parley.v1.SlashCommandR\bcommands\"\xb1\x02\n" +
+	"\x05Input\x12(\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x14.parley.v1.InputKindR\x04kind\x12\x1a\n" +
+	"\bmultiple\x18\x02 \x01(\bR\bmultiple\x120\n" +
+	"\aoptions\x18\x03 \x03(\v2\x16.parley.v1.InputOptionR\aoptions\x12\x18\n" +
+	"\ainitial\x18\x04 \x03(\tR\ainitial\x12 \n" +
+	"\vplaceholder\x18\x05 \x01(\tR\vplaceholder\x12\x1d\n" +
+	"\n" +
+	"min_length\x18\x06 \x01(\x04R\tminLength\x12\x1d\n" +
+	"\n" +
+	"max_length\x18\a \x01(\x04R\tmaxLength\x12\x10\n" +
+	"\x03min\x18\b \x01(\tR\x03min\x12\x10\n" +
+	"\x03max\x18\t \x01(\tR\x03max\x12\x12\n" +
+	"\x04type\x18\n" +
+	" \x01(\tR\x04type\"q\n" +
+	"\vInputOption\x12\x14\n" +
+	"\x05label\x18\x01 \x01(\tR\x05label\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12 \n" +
+	"\vdescription\x18\x03 \x01(\tR\vdescription\x12\x14\n" +
+	"\x05group\x18\x04 \x01(\tR\x05group\"\x1d\n" +
+	"\x05Value\x12\x14\n" +
+	"\x05items\x18\x01 \x03(\tR\x05items\"\r\n" +
+	"\vListPrivate\";\n" +
+	"\vPrivateList\x12,\n" +
+	"\x05items\x18\x01 \x03(\v2\x16.parley.v1.PrivateItemR\x05items\"7\n" +
+	"\vMarkPrivate\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
+	"\adismiss\x18\x02 \x01(\bR\adismiss\"\xd4\x03\n" +
+	"\vPrivateItem\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x04R\x02id\x12*\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x16.parley.v1.PrivateKindR\x04kind\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x10\n" +
+	"\x03bot\x18\x04 \x01(\x04R\x03bot\x12\x19\n" +
+	"\bbot_name\x18\x05 \x01(\tR\abotName\x12\x12\n" +
+	"\x04date\x18\x06 \x01(\x03R\x04date\x12\"\n" +
+	"\fconversation\x18\a \x01(\x04R\fconversation\x12\x16\n" +
+	"\x06thread\x18\b \x01(\x04R\x06thread\x12\x14\n" +
+	"\x05after\x18\t \x01(\x04R\x05after\x12\x12\n" +
+	"\x04text\x18\n" +
+	" \x01(\tR\x04text\x12)\n" +
+	"\x06blocks\x18\v \x01(\v2\x11.parley.v1.BlocksR\x06blocks\x12\x12\n" +
+	"\x04seen\x18\f \x01(\bR\x04seen\x12\x18\n" +
+	"\atrigger\x18\r \x01(\x04R\atrigger\x12#\n" +
+	"\x04form\x18\x0e \x01(\v2\x0f.parley.v1.FormR\x04form\x12*\n" +
+	"\x05state\x18\x0f \x01(\x0e2\x14.parley.v1.FormStateR\x05state\x12\x1e\n" +
+	"\n" +
+	"submission\x18\x10 \x01(\x04R\n" +
+	"submission\"\xa5\x02\n" +
+	"\x04Form\x12\x14\n" +
+	"\x05title\x18\x01 \x01(\tR\x05title\x12\x16\n" +
+	"\x06submit\x18\x02 \x01(\tR\x06submit\x12\x14\n" +
+	"\x05close\x18\x03 \x01(\tR\x05close\x12,\n" +
+	"\x06fields\x18\x04 \x03(\v2\x14.parley.v1.FormFieldR\x06fields\x12\x12\n" +
+	"\x04json\x18\x05 \x01(\tR\x04json\x12\x1f\n" +
+	"\vexternal_id\x18\x06 \x01(\tR\n" +
+	"externalId\x12&\n" +
+	"\x0fnotify_on_close\x18\a \x01(\bR\rnotifyOnClose\x12$\n" +
+	"\x0eclear_on_close\x18\b \x01(\bR\fclearOnClose\x12\x12\n" +
+	"\x04root\x18\t \x01(\x04R\x04root\x12\x14\n" +
+	"\x05below\x18\n" +
+	" \x01(\x04R\x05below\"\xa6\x01\n" +
+	"\tFormField\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12)\n" +
+	"\x06button\x18\x02 \x01(\v2\x11.parley.v1.ButtonR\x06button\x12\x12\n" +
+	"\x04hint\x18\x03 \x01(\tR\x04hint\x12\x1a\n" +
+	"\brequired\x18\x04 \x01(\bR\brequired\x12\x14\n" +
+	"\x05sends\x18\x05 \x01(\bR\x05sends\x12\x14\n" +
+	"\x05error\x18\x06 \x01(\tR\x05error*\xaa\x02\n" +
 	"\bRaftKind\x12\x19\n" +
 	"\x15RAFT_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RAFT_KIND_PRE_VOTE\x10\x01\x12\x1c\n" +
@@ -28128,7 +29240,34 @@ const file_parley_proto_rawDesc = "" +
 	"\x14BUTTON_STYLE_DEFAULT\x10\x00\x12\x18\n" +
 	"\x14BUTTON_STYLE_PRIMARY\x10\x01\x12\x17\n" +
 	"\x13BUTTON_STYLE_DANGER\x10\x02\x12\x1c\n" +
-	"\x18BUTTON_STYLE_UNAVAILABLE\x10\x032\xae\x02\n" +
+	"\x18BUTTON_STYLE_UNAVAILABLE\x10\x03*\x81\x03\n" +
+	"\tInputKind\x12\x1a\n" +
+	"\x16INPUT_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11INPUT_KIND_SELECT\x10\x01\x12\x17\n" +
+	"\x13INPUT_KIND_OVERFLOW\x10\x02\x12\x14\n" +
+	"\x10INPUT_KIND_RADIO\x10\x03\x12\x19\n" +
+	"\x15INPUT_KIND_CHECKBOXES\x10\x04\x12\x13\n" +
+	"\x0fINPUT_KIND_USER\x10\x05\x12\x13\n" +
+	"\x0fINPUT_KIND_ROOM\x10\x06\x12\x1a\n" +
+	"\x16INPUT_KIND_PUBLIC_ROOM\x10\a\x12\x13\n" +
+	"\x0fINPUT_KIND_DATE\x10\b\x12\x13\n" +
+	"\x0fINPUT_KIND_TIME\x10\t\x12\x13\n" +
+	"\x0fINPUT_KIND_TEXT\x10\n" +
+	"\x12\x18\n" +
+	"\x14INPUT_KIND_MULTILINE\x10\v\x12\x14\n" +
+	"\x10INPUT_KIND_EMAIL\x10\f\x12\x12\n" +
+	"\x0eINPUT_KIND_URL\x10\r\x12\x16\n" +
+	"\x12INPUT_KIND_INTEGER\x10\x0e\x12\x16\n" +
+	"\x12INPUT_KIND_DECIMAL\x10\x0f*s\n" +
+	"\vPrivateKind\x12\x1c\n" +
+	"\x18PRIVATE_KIND_UNSPECIFIED\x10\x00\x12\x16\n" +
+	"\x12PRIVATE_KIND_REPLY\x10\x01\x12\x17\n" +
+	"\x13PRIVATE_KIND_NOTICE\x10\x02\x12\x15\n" +
+	"\x11PRIVATE_KIND_FORM\x10\x03*S\n" +
+	"\tFormState\x12\x13\n" +
+	"\x0fFORM_STATE_OPEN\x10\x00\x12\x18\n" +
+	"\x14FORM_STATE_SUBMITTED\x10\x01\x12\x17\n" +
+	"\x13FORM_STATE_ACCEPTED\x10\x022\xae\x02\n" +
 	"\x05Peers\x126\n" +
 	"\x04Link\x12\x14.parley.v1.PeerFrame\x1a\x14.parley.v1.PeerFrame(\x010\x01\x124\n" +
 	"\x04Join\x12\x16.parley.v1.JoinRequest\x1a\x14.parley.v1.JoinReply\x12?\n" +
@@ -28190,8 +29329,8 @@ func file_parley_proto_rawDescGZIP() []byte {
 	return file_parley_proto_rawDescData
 }
 
-var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 21)
-var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 301)
+var file_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 24)
+var file_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 310)
 var file_parley_proto_goTypes = []any{
 	(RaftKind)(0),                  // 0: parley.v1.RaftKind
 	(Way)(0),                       // 1: parley.v1.Way
@@ -28214,748 +29353,776 @@ var file_parley_proto_goTypes = []any{
 	(NotifyLevel)(0),               // 18: parley.v1.NotifyLevel
 	(PreviewKind)(0),               // 19: parley.v1.PreviewKind
 	(ButtonStyle)(0),               // 20: parley.v1.ButtonStyle
-	(*TunnelFrame)(nil),            // 21: parley.v1.TunnelFrame
-	(*MeetRequest)(nil),            // 22: parley.v1.MeetRequest
-	(*MeetReply)(nil),              // 23: parley.v1.MeetReply
-	(*PeerFrame)(nil),              // 24: parley.v1.PeerFrame
-	(*PageNote)(nil),               // 25: parley.v1.PageNote
-	(*PeerChallenge)(nil),          // 26: parley.v1.PeerChallenge
-	(*PeerHello)(nil),              // 27: parley.v1.PeerHello
-	(*Roster)(nil),                 // 28: parley.v1.Roster
-	(*JoinRequest)(nil),            // 29: parley.v1.JoinRequest
-	(*JoinReply)(nil),              // 30: parley.v1.JoinReply
-	(*ChangeRequest)(nil),          // 31: parley.v1.ChangeRequest
-	(*ChangeAnswer)(nil),           // 32: parley.v1.ChangeAnswer
-	(*PeerKey)(nil),                // 33: parley.v1.PeerKey
-	(*PeerSeen)(nil),               // 34: parley.v1.PeerSeen
-	(*PeerWelcome)(nil),            // 35: parley.v1.PeerWelcome
-	(*PeerMessage)(nil),            // 36: parley.v1.PeerMessage
-	(*RaisePoll)(nil),              // 37: parley.v1.RaisePoll
-	(*OperatorCommand)(nil),        // 38: parley.v1.OperatorCommand
-	(*SettingsRequest)(nil),        // 39: parley.v1.SettingsRequest
-	(*SettingsReply)(nil),          // 40: parley.v1.SettingsReply
-	(*Setting)(nil),                // 41: parley.v1.Setting
-	(*AccountsRequest)(nil),        // 42: parley.v1.AccountsRequest
-	(*AccountsReply)(nil),          // 43: parley.v1.AccountsReply
-	(*Account)(nil),                // 44: parley.v1.Account
-	(*Missing)(nil),                // 45: parley.v1.Missing
-	(*Entries)(nil),                // 46: parley.v1.Entries
-	(*Digests)(nil),                // 47: parley.v1.Digests
-	(*VoterDigest)(nil),            // 48: parley.v1.VoterDigest
-	(*Refill)(nil),                 // 49: parley.v1.Refill
-	(*RaftMessage)(nil),            // 50: parley.v1.RaftMessage
-	(*RaftMark)(nil),               // 51: parley.v1.RaftMark
-	(*Presence)(nil),               // 52: parley.v1.Presence
-	(*HeardItem)(nil),              // 53: parley.v1.HeardItem
-	(*Mark)(nil),                   // 54: parley.v1.Mark
-	(*Chunk)(nil),                  // 55: parley.v1.Chunk
-	(*ChunkAck)(nil),               // 56: parley.v1.ChunkAck
-	(*ClientFrame)(nil),            // 57: parley.v1.ClientFrame
-	(*Beats)(nil),                  // 58: parley.v1.Beats
-	(*Beat)(nil),                   // 59: parley.v1.Beat
-	(*Screen)(nil),                 // 60: parley.v1.Screen
-	(*ClientHello)(nil),            // 61: parley.v1.ClientHello
-	(*Call)(nil),                   // 62: parley.v1.Call
-	(*SignIn)(nil),                 // 63: parley.v1.SignIn
-	(*FreshProof)(nil),             // 64: parley.v1.FreshProof
-	(*LinkProvider)(nil),           // 65: parley.v1.LinkProvider
-	(*Unlink)(nil),                 // 66: parley.v1.Unlink
-	(*ApproveDevice)(nil),          // 67: parley.v1.ApproveDevice
-	(*CreateSinglePassword)(nil),   // 68: parley.v1.CreateSinglePassword
-	(*AddFactor)(nil),              // 69: parley.v1.AddFactor
-	(*RemoveFactor)(nil),           // 70: parley.v1.RemoveFactor
-	(*ResetFactors)(nil),           // 71: parley.v1.ResetFactors
-	(*ListFactors)(nil),            // 72: parley.v1.ListFactors
-	(*FactorList)(nil),             // 73: parley.v1.FactorList
-	(*Factor)(nil),                 // 74: parley.v1.Factor
-	(*Signup)(nil),                 // 75: parley.v1.Signup
-	(*Login)(nil),                  // 76: parley.v1.Login
-	(*Logout)(nil),                 // 77: parley.v1.Logout
-	(*Passwd)(nil),                 // 78: parley.v1.Passwd
-	(*DeleteAccount)(nil),          // 79: parley.v1.DeleteAccount
-	(*Send)(nil),                   // 80: parley.v1.Send
-	(*Void)(nil),                   // 81: parley.v1.Void
-	(*List)(nil),                   // 82: parley.v1.List
-	(*History)(nil),                // 83: parley.v1.History
-	(*Whoami)(nil),                 // 84: parley.v1.Whoami
-	(*Set)(nil),                    // 85: parley.v1.Set
-	(*Search)(nil),                 // 86: parley.v1.Search
-	(*Found)(nil),                  // 87: parley.v1.Found
-	(*IndexBuild)(nil),             // 88: parley.v1.IndexBuild
-	(*Hit)(nil),                    // 89: parley.v1.Hit
-	(*Block)(nil),                  // 90: parley.v1.Block
-	(*Unblock)(nil),                // 91: parley.v1.Unblock
-	(*ListBlocked)(nil),            // 92: parley.v1.ListBlocked
-	(*CreateInvite)(nil),           // 93: parley.v1.CreateInvite
-	(*SetRole)(nil),                // 94: parley.v1.SetRole
-	(*Suspend)(nil),                // 95: parley.v1.Suspend
-	(*Resume)(nil),                 // 96: parley.v1.Resume
-	(*ResetPassword)(nil),          // 97: parley.v1.ResetPassword
-	(*CleanRooms)(nil),             // 98: parley.v1.CleanRooms
-	(*LeaveRooms)(nil),             // 99: parley.v1.LeaveRooms
-	(*RevokeInvite)(nil),           // 100: parley.v1.RevokeInvite
-	(*ListInvites)(nil),            // 101: parley.v1.ListInvites
-	(*InviteList)(nil),             // 102: parley.v1.InviteList
-	(*OpenInvite)(nil),             // 103: parley.v1.OpenInvite
-	(*ListDevices)(nil),            // 104: parley.v1.ListDevices
-	(*DeviceList)(nil),             // 105: parley.v1.DeviceList
-	(*Device)(nil),                 // 106: parley.v1.Device
-	(*EndDevices)(nil),             // 107: parley.v1.EndDevices
-	(*CreateReset)(nil),            // 108: parley.v1.CreateReset
-	(*UseReset)(nil),               // 109: parley.v1.UseReset
-	(*ListAllRooms)(nil),           // 110: parley.v1.ListAllRooms
-	(*RoomList)(nil),               // 111: parley.v1.RoomList
-	(*RoomOverview)(nil),           // 112: parley.v1.RoomOverview
-	(*Where)(nil),                  // 113: parley.v1.Where
-	(*ChangeRoom)(nil),             // 114: parley.v1.ChangeRoom
-	(*Edit)(nil),                   // 115: parley.v1.Edit
-	(*Unsend)(nil),                 // 116: parley.v1.Unsend
-	(*MarkRead)(nil),               // 117: parley.v1.MarkRead
-	(*ListConversations)(nil),      // 118: parley.v1.ListConversations
-	(*ListRooms)(nil),              // 119: parley.v1.ListRooms
-	(*ListMembers)(nil),            // 120: parley.v1.ListMembers
-	(*Summary)(nil),                // 121: parley.v1.Summary
-	(*RoomMember)(nil),             // 122: parley.v1.RoomMember
-	(*Listing)(nil),                // 123: parley.v1.Listing
-	(*React)(nil),                  // 124: parley.v1.React
-	(*Pin)(nil),                    // 125: parley.v1.Pin
-	(*Follow)(nil),                 // 126: parley.v1.Follow
-	(*MarkThread)(nil),             // 127: parley.v1.MarkThread
-	(*SetProfile)(nil),             // 128: parley.v1.SetProfile
-	(*ConfigureRoom)(nil),          // 129: parley.v1.ConfigureRoom
-	(*ChangeUserGroup)(nil),        // 130: parley.v1.ChangeUserGroup
-	(*ListUserGroups)(nil),         // 131: parley.v1.ListUserGroups
-	(*UserGroupList)(nil),          // 132: parley.v1.UserGroupList
-	(*UserGroup)(nil),              // 133: parley.v1.UserGroup
-	(*UserGroupMember)(nil),        // 134: parley.v1.UserGroupMember
-	(*SetRoomOption)(nil),          // 135: parley.v1.SetRoomOption
-	(*SetChoice)(nil),              // 136: parley.v1.SetChoice
-	(*ListChoices)(nil),            // 137: parley.v1.ListChoices
-	(*ChoiceList)(nil),             // 138: parley.v1.ChoiceList
-	(*Choice)(nil),                 // 139: parley.v1.Choice
-	(*Section)(nil),                // 140: parley.v1.Section
-	(*ChangeSidebar)(nil),          // 141: parley.v1.ChangeSidebar
-	(*ListMessages)(nil),           // 142: parley.v1.ListMessages
-	(*ListPeople)(nil),             // 143: parley.v1.ListPeople
-	(*People)(nil),                 // 144: parley.v1.People
-	(*Person)(nil),                 // 145: parley.v1.Person
-	(*Typing)(nil),                 // 146: parley.v1.Typing
-	(*Typist)(nil),                 // 147: parley.v1.Typist
-	(*Activity)(nil),               // 148: parley.v1.Activity
-	(*Reaction)(nil),               // 149: parley.v1.Reaction
-	(*ActivityChange)(nil),         // 150: parley.v1.ActivityChange
-	(*Attach)(nil),                 // 151: parley.v1.Attach
-	(*Ack)(nil),                    // 152: parley.v1.Ack
-	(*Detach)(nil),                 // 153: parley.v1.Detach
-	(*ServerFrame)(nil),            // 154: parley.v1.ServerFrame
-	(*ServerHello)(nil),            // 155: parley.v1.ServerHello
-	(*Ancestor)(nil),               // 156: parley.v1.Ancestor
-	(*Member)(nil),                 // 157: parley.v1.Member
-	(*Policy)(nil),                 // 158: parley.v1.Policy
-	(*Reply)(nil),                  // 159: parley.v1.Reply
-	(*Result)(nil),                 // 160: parley.v1.Result
-	(*Page)(nil),                   // 161: parley.v1.Page
-	(*Thread)(nil),                 // 162: parley.v1.Thread
-	(*Identity)(nil),               // 163: parley.v1.Identity
-	(*Message)(nil),                // 164: parley.v1.Message
-	(*Event)(nil),                  // 165: parley.v1.Event
-	(*Attached)(nil),               // 166: parley.v1.Attached
-	(*Push)(nil),                   // 167: parley.v1.Push
-	(*Closing)(nil),                // 168: parley.v1.Closing
-	(*StatusRequest)(nil),          // 169: parley.v1.StatusRequest
-	(*StatusReply)(nil),            // 170: parley.v1.StatusReply
-	(*RaiseStatus)(nil),            // 171: parley.v1.RaiseStatus
-	(*DomainStatus)(nil),           // 172: parley.v1.DomainStatus
-	(*OldName)(nil),                // 173: parley.v1.OldName
-	(*RevokeDomainRequest)(nil),    // 174: parley.v1.RevokeDomainRequest
-	(*RevokeDomainReply)(nil),      // 175: parley.v1.RevokeDomainReply
-	(*DNSRecord)(nil),              // 176: parley.v1.DNSRecord
-	(*CertificateStatus)(nil),      // 177: parley.v1.CertificateStatus
-	(*RollbackReport)(nil),         // 178: parley.v1.RollbackReport
-	(*MemberStatus)(nil),           // 179: parley.v1.MemberStatus
-	(*BackupStatus)(nil),           // 180: parley.v1.BackupStatus
-	(*ContinuousBackupStatus)(nil), // 181: parley.v1.ContinuousBackupStatus
-	(*BackupRequest)(nil),          // 182: parley.v1.BackupRequest
-	(*BackUpNowReply)(nil),         // 183: parley.v1.BackUpNowReply
-	(*BackupResult)(nil),           // 184: parley.v1.BackupResult
-	(*Task)(nil),                   // 185: parley.v1.Task
-	(*ReportTaskReply)(nil),        // 186: parley.v1.ReportTaskReply
-	(*UpgradeRequest)(nil),         // 187: parley.v1.UpgradeRequest
-	(*UpgradeReply)(nil),           // 188: parley.v1.UpgradeReply
-	(*BackupPart)(nil),             // 189: parley.v1.BackupPart
-	(*BackupHead)(nil),             // 190: parley.v1.BackupHead
-	(*File)(nil),                   // 191: parley.v1.File
-	(*Repeat)(nil),                 // 192: parley.v1.Repeat
-	(*Schedule)(nil),               // 193: parley.v1.Schedule
-	(*ChangeScheduled)(nil),        // 194: parley.v1.ChangeScheduled
-	(*ManageScheduled)(nil),        // 195: parley.v1.ManageScheduled
-	(*HoldScheduled)(nil),          // 196: parley.v1.HoldScheduled
-	(*ListScheduled)(nil),          // 197: parley.v1.ListScheduled
-	(*ManageReminder)(nil),         // 198: parley.v1.ManageReminder
-	(*ListRoomReminders)(nil),      // 199: parley.v1.ListRoomReminders
-	(*ScheduledList)(nil),          // 200: parley.v1.ScheduledList
-	(*Scheduled)(nil),              // 201: parley.v1.Scheduled
-	(*ScheduledStatus)(nil),        // 202: parley.v1.ScheduledStatus
-	(*LogSurvey)(nil),              // 203: parley.v1.LogSurvey
-	(*Pledge)(nil),                 // 204: parley.v1.Pledge
-	(*PledgeNotice)(nil),           // 205: parley.v1.PledgeNotice
-	(*HistoryCheck)(nil),           // 206: parley.v1.HistoryCheck
-	(*ClockMessage)(nil),           // 207: parley.v1.ClockMessage
-	(*AddEmoji)(nil),               // 208: parley.v1.AddEmoji
-	(*RemoveEmoji)(nil),            // 209: parley.v1.RemoveEmoji
-	(*ListEmoji)(nil),              // 210: parley.v1.ListEmoji
-	(*EmojiList)(nil),              // 211: parley.v1.EmojiList
-	(*CustomEmoji)(nil),            // 212: parley.v1.CustomEmoji
-	(*DropFile)(nil),               // 213: parley.v1.DropFile
-	(*SetPhoto)(nil),               // 214: parley.v1.SetPhoto
-	(*UploadHead)(nil),             // 215: parley.v1.UploadHead
-	(*UploadPart)(nil),             // 216: parley.v1.UploadPart
-	(*UploadReply)(nil),            // 217: parley.v1.UploadReply
-	(*DownloadRequest)(nil),        // 218: parley.v1.DownloadRequest
-	(*DownloadPart)(nil),           // 219: parley.v1.DownloadPart
-	(*FetchFileRequest)(nil),       // 220: parley.v1.FetchFileRequest
-	(*FilePart)(nil),               // 221: parley.v1.FilePart
-	(*FileReport)(nil),             // 222: parley.v1.FileReport
-	(*FileCount)(nil),              // 223: parley.v1.FileCount
-	(*FileStatus)(nil),             // 224: parley.v1.FileStatus
-	(*FileSurvey)(nil),             // 225: parley.v1.FileSurvey
-	(*SurveyedFile)(nil),           // 226: parley.v1.SurveyedFile
-	(*SurveyFilesRequest)(nil),     // 227: parley.v1.SurveyFilesRequest
-	(*CheckFilesRequest)(nil),      // 228: parley.v1.CheckFilesRequest
-	(*CheckedFile)(nil),            // 229: parley.v1.CheckedFile
-	(*TryBucketRequest)(nil),       // 230: parley.v1.TryBucketRequest
-	(*TryBucketReply)(nil),         // 231: parley.v1.TryBucketReply
-	(*OutsideRequest)(nil),         // 232: parley.v1.OutsideRequest
-	(*OutsideReply)(nil),           // 233: parley.v1.OutsideReply
-	(*ProviderRequest)(nil),        // 234: parley.v1.ProviderRequest
-	(*ProviderReply)(nil),          // 235: parley.v1.ProviderReply
-	(*TrialVerdict)(nil),           // 236: parley.v1.TrialVerdict
-	(*NotifySettings)(nil),         // 237: parley.v1.NotifySettings
-	(*SetNotify)(nil),              // 238: parley.v1.SetNotify
-	(*SetNotifyLevel)(nil),         // 239: parley.v1.SetNotifyLevel
-	(*AskPushKey)(nil),             // 240: parley.v1.AskPushKey
-	(*Subscribe)(nil),              // 241: parley.v1.Subscribe
-	(*Unsubscribe)(nil),            // 242: parley.v1.Unsubscribe
-	(*ShowNotify)(nil),             // 243: parley.v1.ShowNotify
-	(*TryNotify)(nil),              // 244: parley.v1.TryNotify
-	(*NotifyState)(nil),            // 245: parley.v1.NotifyState
-	(*ConversationLevel)(nil),      // 246: parley.v1.ConversationLevel
-	(*WebPushStatus)(nil),          // 247: parley.v1.WebPushStatus
-	(*PushServiceStatus)(nil),      // 248: parley.v1.PushServiceStatus
-	(*RemoveMessage)(nil),          // 249: parley.v1.RemoveMessage
-	(*ReportMessage)(nil),          // 250: parley.v1.ReportMessage
-	(*DismissReport)(nil),          // 251: parley.v1.DismissReport
-	(*DeleteRoom)(nil),             // 252: parley.v1.DeleteRoom
-	(*EraseAccount)(nil),           // 253: parley.v1.EraseAccount
-	(*EraseUser)(nil),              // 254: parley.v1.EraseUser
-	(*ReleaseName)(nil),            // 255: parley.v1.ReleaseName
-	(*SetRetention)(nil),           // 256: parley.v1.SetRetention
-	(*ListErased)(nil),             // 257: parley.v1.ListErased
-	(*ErasedList)(nil),             // 258: parley.v1.ErasedList
-	(*ErasedSpan)(nil),             // 259: parley.v1.ErasedSpan
-	(*PreviewErasure)(nil),         // 260: parley.v1.PreviewErasure
-	(*ErasurePreview)(nil),         // 261: parley.v1.ErasurePreview
-	(*ListReports)(nil),            // 262: parley.v1.ListReports
-	(*ReportList)(nil),             // 263: parley.v1.ReportList
-	(*Report)(nil),                 // 264: parley.v1.Report
-	(*ListActions)(nil),            // 265: parley.v1.ListActions
-	(*ActionList)(nil),             // 266: parley.v1.ActionList
-	(*Action)(nil),                 // 267: parley.v1.Action
-	(*ErasureStatus)(nil),          // 268: parley.v1.ErasureStatus
-	(*OldDirectory)(nil),           // 269: parley.v1.OldDirectory
-	(*CreateHook)(nil),             // 270: parley.v1.CreateHook
-	(*RevokeHook)(nil),             // 271: parley.v1.RevokeHook
-	(*ListHooks)(nil),              // 272: parley.v1.ListHooks
-	(*HookList)(nil),               // 273: parley.v1.HookList
-	(*Hook)(nil),                   // 274: parley.v1.Hook
-	(*SetHookOption)(nil),          // 275: parley.v1.SetHookOption
-	(*TakeHook)(nil),               // 276: parley.v1.TakeHook
-	(*Offboard)(nil),               // 277: parley.v1.Offboard
-	(*ResumeProgram)(nil),          // 278: parley.v1.ResumeProgram
-	(*ListBelongings)(nil),         // 279: parley.v1.ListBelongings
-	(*Belongings)(nil),             // 280: parley.v1.Belongings
-	(*StopList)(nil),               // 281: parley.v1.StopList
-	(*Stop)(nil),                   // 282: parley.v1.Stop
-	(*BotItems)(nil),               // 283: parley.v1.BotItems
-	(*LeftReminder)(nil),           // 284: parley.v1.LeftReminder
-	(*CreateBot)(nil),              // 285: parley.v1.CreateBot
-	(*SetBotToken)(nil),            // 286: parley.v1.SetBotToken
-	(*SetBotOption)(nil),           // 287: parley.v1.SetBotOption
-	(*BotRefusal)(nil),             // 288: parley.v1.BotRefusal
-	(*GivenUp)(nil),                // 289: parley.v1.GivenUp
-	(*Relay)(nil),                  // 290: parley.v1.Relay
-	(*ImportSiteRequest)(nil),      // 291: parley.v1.ImportSiteRequest
-	(*ImportSiteReply)(nil),        // 292: parley.v1.ImportSiteReply
-	(*ReadImportedRequest)(nil),    // 293: parley.v1.ReadImportedRequest
-	(*ReadImportedReply)(nil),      // 294: parley.v1.ReadImportedReply
-	(*ImportBatch)(nil),            // 295: parley.v1.ImportBatch
-	(*PostCounts)(nil),             // 296: parley.v1.PostCounts
-	(*MailRequest)(nil),            // 297: parley.v1.MailRequest
-	(*MailReply)(nil),              // 298: parley.v1.MailReply
-	(*MailTrial)(nil),              // 299: parley.v1.MailTrial
-	(*SetEmail)(nil),               // 300: parley.v1.SetEmail
-	(*ConfirmEmail)(nil),           // 301: parley.v1.ConfirmEmail
-	(*RemoveEmail)(nil),            // 302: parley.v1.RemoveEmail
-	(*SetEmailNotify)(nil),         // 303: parley.v1.SetEmailNotify
-	(*MailInvite)(nil),             // 304: parley.v1.MailInvite
-	(*ResendInvite)(nil),           // 305: parley.v1.ResendInvite
-	(*AnswerEmailOffer)(nil),       // 306: parley.v1.AnswerEmailOffer
-	(*ShowEmail)(nil),              // 307: parley.v1.ShowEmail
-	(*EmailState)(nil),             // 308: parley.v1.EmailState
-	(*ListMailFailures)(nil),       // 309: parley.v1.ListMailFailures
-	(*MailFailureList)(nil),        // 310: parley.v1.MailFailureList
-	(*MailFailure)(nil),            // 311: parley.v1.MailFailure
-	(*MailStatus)(nil),             // 312: parley.v1.MailStatus
-	(*Blocks)(nil),                 // 313: parley.v1.Blocks
-	(*Button)(nil),                 // 314: parley.v1.Button
-	(*Interact)(nil),               // 315: parley.v1.Interact
-	(*HandleInteraction)(nil),      // 316: parley.v1.HandleInteraction
-	(*Interaction)(nil),            // 317: parley.v1.Interaction
-	(*SlashCommand)(nil),           // 318: parley.v1.SlashCommand
-	(*SetSlashCommand)(nil),        // 319: parley.v1.SetSlashCommand
-	(*ListSlashCommands)(nil),      // 320: parley.v1.ListSlashCommands
-	(*SlashCommandList)(nil),       // 321: parley.v1.SlashCommandList
+	(InputKind)(0),                 // 21: parley.v1.InputKind
+	(PrivateKind)(0),               // 22: parley.v1.PrivateKind
+	(FormState)(0),                 // 23: parley.v1.FormState
+	(*TunnelFrame)(nil),            // 24: parley.v1.TunnelFrame
+	(*MeetRequest)(nil),            // 25: parley.v1.MeetRequest
+	(*MeetReply)(nil),              // 26: parley.v1.MeetReply
+	(*PeerFrame)(nil),              // 27: parley.v1.PeerFrame
+	(*PageNote)(nil),               // 28: parley.v1.PageNote
+	(*PeerChallenge)(nil),          // 29: parley.v1.PeerChallenge
+	(*PeerHello)(nil),              // 30: parley.v1.PeerHello
+	(*Roster)(nil),                 // 31: parley.v1.Roster
+	(*JoinRequest)(nil),            // 32: parley.v1.JoinRequest
+	(*JoinReply)(nil),              // 33: parley.v1.JoinReply
+	(*ChangeRequest)(nil),          // 34: parley.v1.ChangeRequest
+	(*ChangeAnswer)(nil),           // 35: parley.v1.ChangeAnswer
+	(*PeerKey)(nil),                // 36: parley.v1.PeerKey
+	(*PeerSeen)(nil),               // 37: parley.v1.PeerSeen
+	(*PeerWelcome)(nil),            // 38: parley.v1.PeerWelcome
+	(*PeerMessage)(nil),            // 39: parley.v1.PeerMessage
+	(*RaisePoll)(nil),              // 40: parley.v1.RaisePoll
+	(*OperatorCommand)(nil),        // 41: parley.v1.OperatorCommand
+	(*SettingsRequest)(nil),        // 42: parley.v1.SettingsRequest
+	(*SettingsReply)(nil),          // 43: parley.v1.SettingsReply
+	(*Setting)(nil),                // 44: parley.v1.Setting
+	(*AccountsRequest)(nil),        // 45: parley.v1.AccountsRequest
+	(*AccountsReply)(nil),          // 46: parley.v1.AccountsReply
+	(*Account)(nil),                // 47: parley.v1.Account
+	(*Missing)(nil),                // 48: parley.v1.Missing
+	(*Entries)(nil),                // 49: parley.v1.Entries
+	(*Digests)(nil),                // 50: parley.v1.Digests
+	(*VoterDigest)(nil),            // 51: parley.v1.VoterDigest
+	(*Refill)(nil),                 // 52: parley.v1.Refill
+	(*RaftMessage)(nil),            // 53: parley.v1.RaftMessage
+	(*RaftMark)(nil),               // 54: parley.v1.RaftMark
+	(*Presence)(nil),               // 55: parley.v1.Presence
+	(*HeardItem)(nil),              // 56: parley.v1.HeardItem
+	(*Mark)(nil),                   // 57: parley.v1.Mark
+	(*Chunk)(nil),                  // 58: parley.v1.Chunk
+	(*ChunkAck)(nil),               // 59: parley.v1.ChunkAck
+	(*ClientFrame)(nil),            // 60: parley.v1.ClientFrame
+	(*Beats)(nil),                  // 61: parley.v1.Beats
+	(*Beat)(nil),                   // 62: parley.v1.Beat
+	(*Screen)(nil),                 // 63: parley.v1.Screen
+	(*ClientHello)(nil),            // 64: parley.v1.ClientHello
+	(*Call)(nil),                   // 65: parley.v1.Call
+	(*SignIn)(nil),                 // 66: parley.v1.SignIn
+	(*FreshProof)(nil),             // 67: parley.v1.FreshProof
+	(*LinkProvider)(nil),           // 68: parley.v1.LinkProvider
+	(*Unlink)(nil),                 // 69: parley.v1.Unlink
+	(*ApproveDevice)(nil),          // 70: parley.v1.ApproveDevice
+	(*CreateSinglePassword)(nil),   // 71: parley.v1.CreateSinglePassword
+	(*AddFactor)(nil),              // 72: parley.v1.AddFactor
+	(*RemoveFactor)(nil),           // 73: parley.v1.RemoveFactor
+	(*ResetFactors)(nil),           // 74: parley.v1.ResetFactors
+	(*ListFactors)(nil),            // 75: parley.v1.ListFactors
+	(*FactorList)(nil),             // 76: parley.v1.FactorList
+	(*Factor)(nil),                 // 77: parley.v1.Factor
+	(*Signup)(nil),                 // 78: parley.v1.Signup
+	(*Login)(nil),                  // 79: parley.v1.Login
+	(*Logout)(nil),                 // 80: parley.v1.Logout
+	(*Passwd)(nil),                 // 81: parley.v1.Passwd
+	(*DeleteAccount)(nil),          // 82: parley.v1.DeleteAccount
+	(*Send)(nil),                   // 83: parley.v1.Send
+	(*Void)(nil),                   // 84: parley.v1.Void
+	(*List)(nil),                   // 85: parley.v1.List
+	(*History)(nil),                // 86: parley.v1.History
+	(*Whoami)(nil),                 // 87: parley.v1.Whoami
+	(*Set)(nil),                    // 88: parley.v1.Set
+	(*Search)(nil),                 // 89: parley.v1.Search
+	(*Found)(nil),                  // 90: parley.v1.Found
+	(*IndexBuild)(nil),             // 91: parley.v1.IndexBuild
+	(*Hit)(nil),                    // 92: parley.v1.Hit
+	(*Block)(nil),                  // 93: parley.v1.Block
+	(*Unblock)(nil),                // 94: parley.v1.Unblock
+	(*ListBlocked)(nil),            // 95: parley.v1.ListBlocked
+	(*CreateInvite)(nil),           // 96: parley.v1.CreateInvite
+	(*SetRole)(nil),                // 97: parley.v1.SetRole
+	(*Suspend)(nil),                // 98: parley.v1.Suspend
+	(*Resume)(nil),                 // 99: parley.v1.Resume
+	(*ResetPassword)(nil),          // 100: parley.v1.ResetPassword
+	(*CleanRooms)(nil),             // 101: parley.v1.CleanRooms
+	(*LeaveRooms)(nil),             // 102: parley.v1.LeaveRooms
+	(*RevokeInvite)(nil),           // 103: parley.v1.RevokeInvite
+	(*ListInvites)(nil),            // 104: parley.v1.ListInvites
+	(*InviteList)(nil),             // 105: parley.v1.InviteList
+	(*OpenInvite)(nil),             // 106: parley.v1.OpenInvite
+	(*ListDevices)(nil),            // 107: parley.v1.ListDevices
+	(*DeviceList)(nil),             // 108: parley.v1.DeviceList
+	(*Device)(nil),                 // 109: parley.v1.Device
+	(*EndDevices)(nil),             // 110: parley.v1.EndDevices
+	(*CreateReset)(nil),            // 111: parley.v1.CreateReset
+	(*UseReset)(nil),               // 112: parley.v1.UseReset
+	(*ListAllRooms)(nil),           // 113: parley.v1.ListAllRooms
+	(*RoomList)(nil),               // 114: parley.v1.RoomList
+	(*RoomOverview)(nil),           // 115: parley.v1.RoomOverview
+	(*Where)(nil),                  // 116: parley.v1.Where
+	(*ChangeRoom)(nil),             // 117: parley.v1.ChangeRoom
+	(*Edit)(nil),                   // 118: parley.v1.Edit
+	(*Unsend)(nil),                 // 119: parley.v1.Unsend
+	(*MarkRead)(nil),               // 120: parley.v1.MarkRead
+	(*ListConversations)(nil),      // 121: parley.v1.ListConversations
+	(*ListRooms)(nil),              // 122: parley.v1.ListRooms
+	(*ListMembers)(nil),            // 123: parley.v1.ListMembers
+	(*Summary)(nil),                // 124: parley.v1.Summary
+	(*RoomMember)(nil),             // 125: parley.v1.RoomMember
+	(*Listing)(nil),                // 126: parley.v1.Listing
+	(*React)(nil),                  // 127: parley.v1.React
+	(*Pin)(nil),                    // 128: parley.v1.Pin
+	(*Follow)(nil),                 // 129: parley.v1.Follow
+	(*MarkThread)(nil),             // 130: parley.v1.MarkThread
+	(*SetProfile)(nil),             // 131: parley.v1.SetProfile
+	(*ConfigureRoom)(nil),          // 132: parley.v1.ConfigureRoom
+	(*ChangeUserGroup)(nil),        // 133: parley.v1.ChangeUserGroup
+	(*ListUserGroups)(nil),         // 134: parley.v1.ListUserGroups
+	(*UserGroupList)(nil),          // 135: parley.v1.UserGroupList
+	(*UserGroup)(nil),              // 136: parley.v1.UserGroup
+	(*UserGroupMember)(nil),        // 137: parley.v1.UserGroupMember
+	(*SetRoomOption)(nil),          // 138: parley.v1.SetRoomOption
+	(*SetChoice)(nil),              // 139: parley.v1.SetChoice
+	(*ListChoices)(nil),            // 140: parley.v1.ListChoices
+	(*ChoiceList)(nil),             // 141: parley.v1.ChoiceList
+	(*Choice)(nil),                 // 142: parley.v1.Choice
+	(*Section)(nil),                // 143: parley.v1.Section
+	(*ChangeSidebar)(nil),          // 144: parley.v1.ChangeSidebar
+	(*ListMessages)(nil),           // 145: parley.v1.ListMessages
+	(*ListPeople)(nil),             // 146: parley.v1.ListPeople
+	(*People)(nil),                 // 147: parley.v1.People
+	(*Person)(nil),                 // 148: parley.v1.Person
+	(*Typing)(nil),                 // 149: parley.v1.Typing
+	(*Typist)(nil),                 // 150: parley.v1.Typist
+	(*Activity)(nil),               // 151: parley.v1.Activity
+	(*Reaction)(nil),               // 152: parley.v1.Reaction
+	(*ActivityChange)(nil),         // 153: parley.v1.ActivityChange
+	(*Attach)(nil),                 // 154: parley.v1.Attach
+	(*Ack)(nil),                    // 155: parley.v1.Ack
+	(*Detach)(nil),                 // 156: parley.v1.Detach
+	(*ServerFrame)(nil),            // 157: parley.v1.ServerFrame
+	(*ServerHello)(nil),            // 158: parley.v1.ServerHello
+	(*Ancestor)(nil),               // 159: parley.v1.Ancestor
+	(*Member)(nil),                 // 160: parley.v1.Member
+	(*Policy)(nil),                 // 161: parley.v1.Policy
+	(*Reply)(nil),                  // 162: parley.v1.Reply
+	(*Result)(nil),                 // 163: parley.v1.Result
+	(*Page)(nil),                   // 164: parley.v1.Page
+	(*Thread)(nil),                 // 165: parley.v1.Thread
+	(*Identity)(nil),               // 166: parley.v1.Identity
+	(*Message)(nil),                // 167: parley.v1.Message
+	(*Event)(nil),                  // 168: parley.v1.Event
+	(*Attached)(nil),               // 169: parley.v1.Attached
+	(*Push)(nil),                   // 170: parley.v1.Push
+	(*Closing)(nil),                // 171: parley.v1.Closing
+	(*StatusRequest)(nil),          // 172: parley.v1.StatusRequest
+	(*StatusReply)(nil),            // 173: parley.v1.StatusReply
+	(*RaiseStatus)(nil),            // 174: parley.v1.RaiseStatus
+	(*DomainStatus)(nil),           // 175: parley.v1.DomainStatus
+	(*OldName)(nil),                // 176: parley.v1.OldName
+	(*RevokeDomainRequest)(nil),    // 177: parley.v1.RevokeDomainRequest
+	(*RevokeDomainReply)(nil),      // 178: parley.v1.RevokeDomainReply
+	(*DNSRecord)(nil),              // 179: parley.v1.DNSRecord
+	(*CertificateStatus)(nil),      // 180: parley.v1.CertificateStatus
+	(*RollbackReport)(nil),         // 181: parley.v1.RollbackReport
+	(*MemberStatus)(nil),           // 182: parley.v1.MemberStatus
+	(*BackupStatus)(nil),           // 183: parley.v1.BackupStatus
+	(*ContinuousBackupStatus)(nil), // 184: parley.v1.ContinuousBackupStatus
+	(*BackupRequest)(nil),          // 185: parley.v1.BackupRequest
+	(*BackUpNowReply)(nil),         // 186: parley.v1.BackUpNowReply
+	(*BackupResult)(nil),           // 187: parley.v1.BackupResult
+	(*Task)(nil),                   // 188: parley.v1.Task
+	(*ReportTaskReply)(nil),        // 189: parley.v1.ReportTaskReply
+	(*UpgradeRequest)(nil),         // 190: parley.v1.UpgradeRequest
+	(*UpgradeReply)(nil),           // 191: parley.v1.UpgradeReply
+	(*BackupPart)(nil),             // 192: parley.v1.BackupPart
+	(*BackupHead)(nil),             // 193: parley.v1.BackupHead
+	(*File)(nil),                   // 194: parley.v1.File
+	(*Repeat)(nil),                 // 195: parley.v1.Repeat
+	(*Schedule)(nil),               // 196: parley.v1.Schedule
+	(*ChangeScheduled)(nil),        // 197: parley.v1.ChangeScheduled
+	(*ManageScheduled)(nil),        // 198: parley.v1.ManageScheduled
+	(*HoldScheduled)(nil),          // 199: parley.v1.HoldScheduled
+	(*ListScheduled)(nil),          // 200: parley.v1.ListScheduled
+	(*ManageReminder)(nil),         // 201: parley.v1.ManageReminder
+	(*ListRoomReminders)(nil),      // 202: parley.v1.ListRoomReminders
+	(*ScheduledList)(nil),          // 203: parley.v1.ScheduledList
+	(*Scheduled)(nil),              // 204: parley.v1.Scheduled
+	(*ScheduledStatus)(nil),        // 205: parley.v1.ScheduledStatus
+	(*LogSurvey)(nil),              // 206: parley.v1.LogSurvey
+	(*Pledge)(nil),                 // 207: parley.v1.Pledge
+	(*PledgeNotice)(nil),           // 208: parley.v1.PledgeNotice
+	(*HistoryCheck)(nil),           // 209: parley.v1.HistoryCheck
+	(*ClockMessage)(nil),           // 210: parley.v1.ClockMessage
+	(*AddEmoji)(nil),               // 211: parley.v1.AddEmoji
+	(*RemoveEmoji)(nil),            // 212: parley.v1.RemoveEmoji
+	(*ListEmoji)(nil),              // 213: parley.v1.ListEmoji
+	(*EmojiList)(nil),              // 214: parley.v1.EmojiList
+	(*CustomEmoji)(nil),            // 215: parley.v1.CustomEmoji
+	(*DropFile)(nil),               // 216: parley.v1.DropFile
+	(*SetPhoto)(nil),               // 217: parley.v1.SetPhoto
+	(*UploadHead)(nil),             // 218: parley.v1.UploadHead
+	(*UploadPart)(nil),             // 219: parley.v1.UploadPart
+	(*UploadReply)(nil),            // 220: parley.v1.UploadReply
+	(*DownloadRequest)(nil),        // 221: parley.v1.DownloadRequest
+	(*DownloadPart)(nil),           // 222: parley.v1.DownloadPart
+	(*FetchFileRequest)(nil),       // 223: parley.v1.FetchFileRequest
+	(*FilePart)(nil),               // 224: parley.v1.FilePart
+	(*FileReport)(nil),             // 225: parley.v1.FileReport
+	(*FileCount)(nil),              // 226: parley.v1.FileCount
+	(*FileStatus)(nil),             // 227: parley.v1.FileStatus
+	(*FileSurvey)(nil),             // 228: parley.v1.FileSurvey
+	(*SurveyedFile)(nil),           // 229: parley.v1.SurveyedFile
+	(*SurveyFilesRequest)(nil),     // 230: parley.v1.SurveyFilesRequest
+	(*CheckFilesRequest)(nil),      // 231: parley.v1.CheckFilesRequest
+	(*CheckedFile)(nil),            // 232: parley.v1.CheckedFile
+	(*TryBucketRequest)(nil),       // 233: parley.v1.TryBucketRequest
+	(*TryBucketReply)(nil),         // 234: parley.v1.TryBucketReply
+	(*OutsideRequest)(nil),         // 235: parley.v1.OutsideRequest
+	(*OutsideReply)(nil),           // 236: parley.v1.OutsideReply
+	(*ProviderRequest)(nil),        // 237: parley.v1.ProviderRequest
+	(*ProviderReply)(nil),          // 238: parley.v1.ProviderReply
+	(*TrialVerdict)(nil),           // 239: parley.v1.TrialVerdict
+	(*NotifySettings)(nil),         // 240: parley.v1.NotifySettings
+	(*SetNotify)(nil),              // 241: parley.v1.SetNotify
+	(*SetNotifyLevel)(nil),         // 242: parley.v1.SetNotifyLevel
+	(*AskPushKey)(nil),             // 243: parley.v1.AskPushKey
+	(*Subscribe)(nil),              // 244: parley.v1.Subscribe
+	(*Unsubscribe)(nil),            // 245: parley.v1.Unsubscribe
+	(*ShowNotify)(nil),             // 246: parley.v1.ShowNotify
+	(*TryNotify)(nil),              // 247: parley.v1.TryNotify
+	(*NotifyState)(nil),            // 248: parley.v1.NotifyState
+	(*ConversationLevel)(nil),      // 249: parley.v1.ConversationLevel
+	(*WebPushStatus)(nil),          // 250: parley.v1.WebPushStatus
+	(*PushServiceStatus)(nil),      // 251: parley.v1.PushServiceStatus
+	(*RemoveMessage)(nil),          // 252: parley.v1.RemoveMessage
+	(*ReportMessage)(nil),          // 253: parley.v1.ReportMessage
+	(*DismissReport)(nil),          // 254: parley.v1.DismissReport
+	(*DeleteRoom)(nil),             // 255: parley.v1.DeleteRoom
+	(*EraseAccount)(nil),           // 256: parley.v1.EraseAccount
+	(*EraseUser)(nil),              // 257: parley.v1.EraseUser
+	(*ReleaseName)(nil),            // 258: parley.v1.ReleaseName
+	(*SetRetention)(nil),           // 259: parley.v1.SetRetention
+	(*ListErased)(nil),             // 260: parley.v1.ListErased
+	(*ErasedList)(nil),             // 261: parley.v1.ErasedList
+	(*ErasedSpan)(nil),             // 262: parley.v1.ErasedSpan
+	(*PreviewErasure)(nil),         // 263: parley.v1.PreviewErasure
+	(*ErasurePreview)(nil),         // 264: parley.v1.ErasurePreview
+	(*ListReports)(nil),            // 265: parley.v1.ListReports
+	(*ReportList)(nil),             // 266: parley.v1.ReportList
+	(*Report)(nil),                 // 267: parley.v1.Report
+	(*ListActions)(nil),            // 268: parley.v1.ListActions
+	(*ActionList)(nil),             // 269: parley.v1.ActionList
+	(*Action)(nil),                 // 270: parley.v1.Action
+	(*ErasureStatus)(nil),          // 271: parley.v1.ErasureStatus
+	(*OldDirectory)(nil),           // 272: parley.v1.OldDirectory
+	(*CreateHook)(nil),             // 273: parley.v1.CreateHook
+	(*RevokeHook)(nil),             // 274: parley.v1.RevokeHook
+	(*ListHooks)(nil),              // 275: parley.v1.ListHooks
+	(*HookList)(nil),               // 276: parley.v1.HookList
+	(*Hook)(nil),                   // 277: parley.v1.Hook
+	(*SetHookOption)(nil),          // 278: parley.v1.SetHookOption
+	(*TakeHook)(nil),               // 279: parley.v1.TakeHook
+	(*Offboard)(nil),               // 280: parley.v1.Offboard
+	(*ResumeProgram)(nil),          // 281: parley.v1.ResumeProgram
+	(*ListBelongings)(nil),         // 282: parley.v1.ListBelongings
+	(*Belongings)(nil),             // 283: parley.v1.Belongings
+	(*StopList)(nil),               // 284: parley.v1.StopList
+	(*Stop)(nil),                   // 285: parley.v1.Stop
+	(*BotItems)(nil),               // 286: parley.v1.BotItems
+	(*LeftReminder)(nil),           // 287: parley.v1.LeftReminder
+	(*CreateBot)(nil),              // 288: parley.v1.CreateBot
+	(*SetBotToken)(nil),            // 289: parley.v1.SetBotToken
+	(*SetBotOption)(nil),           // 290: parley.v1.SetBotOption
+	(*BotRefusal)(nil),             // 291: parley.v1.BotRefusal
+	(*GivenUp)(nil),                // 292: parley.v1.GivenUp
+	(*Relay)(nil),                  // 293: parley.v1.Relay
+	(*ImportSiteRequest)(nil),      // 294: parley.v1.ImportSiteRequest
+	(*ImportSiteReply)(nil),        // 295: parley.v1.ImportSiteReply
+	(*ReadImportedRequest)(nil),    // 296: parley.v1.ReadImportedRequest
+	(*ReadImportedReply)(nil),      // 297: parley.v1.ReadImportedReply
+	(*ImportBatch)(nil),            // 298: parley.v1.ImportBatch
+	(*PostCounts)(nil),             // 299: parley.v1.PostCounts
+	(*MailRequest)(nil),            // 300: parley.v1.MailRequest
+	(*MailReply)(nil),              // 301: parley.v1.MailReply
+	(*MailTrial)(nil),              // 302: parley.v1.MailTrial
+	(*SetEmail)(nil),               // 303: parley.v1.SetEmail
+	(*ConfirmEmail)(nil),           // 304: parley.v1.ConfirmEmail
+	(*RemoveEmail)(nil),            // 305: parley.v1.RemoveEmail
+	(*SetEmailNotify)(nil),         // 306: parley.v1.SetEmailNotify
+	(*MailInvite)(nil),             // 307: parley.v1.MailInvite
+	(*ResendInvite)(nil),           // 308: parley.v1.ResendInvite
+	(*AnswerEmailOffer)(nil),       // 309: parley.v1.AnswerEmailOffer
+	(*ShowEmail)(nil),              // 310: parley.v1.ShowEmail
+	(*EmailState)(nil),             // 311: parley.v1.EmailState
+	(*ListMailFailures)(nil),       // 312: parley.v1.ListMailFailures
+	(*MailFailureList)(nil),        // 313: parley.v1.MailFailureList
+	(*MailFailure)(nil),            // 314: parley.v1.MailFailure
+	(*MailStatus)(nil),             // 315: parley.v1.MailStatus
+	(*Blocks)(nil),                 // 316: parley.v1.Blocks
+	(*Button)(nil),                 // 317: parley.v1.Button
+	(*Interact)(nil),               // 318: parley.v1.Interact
+	(*HandleInteraction)(nil),      // 319: parley.v1.HandleInteraction
+	(*Interaction)(nil),            // 320: parley.v1.Interaction
+	(*SlashCommand)(nil),           // 321: parley.v1.SlashCommand
+	(*SetSlashCommand)(nil),        // 322: parley.v1.SetSlashCommand
+	(*ListSlashCommands)(nil),      // 323: parley.v1.ListSlashCommands
+	(*SlashCommandList)(nil),       // 324: parley.v1.SlashCommandList
+	(*Input)(nil),                  // 325: parley.v1.Input
+	(*InputOption)(nil),            // 326: parley.v1.InputOption
+	(*Value)(nil),                  // 327: parley.v1.Value
+	(*ListPrivate)(nil),            // 328: parley.v1.ListPrivate
+	(*PrivateList)(nil),            // 329: parley.v1.PrivateList
+	(*MarkPrivate)(nil),            // 330: parley.v1.MarkPrivate
+	(*PrivateItem)(nil),            // 331: parley.v1.PrivateItem
+	(*Form)(nil),                   // 332: parley.v1.Form
+	(*FormField)(nil),              // 333: parley.v1.FormField
 }
 var file_parley_proto_depIdxs = []int32{
-	26,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
-	27,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
-	35,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
-	36,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
-	25,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
-	34,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
-	33,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
-	28,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
-	28,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
+	29,  // 0: parley.v1.PeerFrame.challenge:type_name -> parley.v1.PeerChallenge
+	30,  // 1: parley.v1.PeerFrame.hello:type_name -> parley.v1.PeerHello
+	38,  // 2: parley.v1.PeerFrame.welcome:type_name -> parley.v1.PeerWelcome
+	39,  // 3: parley.v1.PeerFrame.messages:type_name -> parley.v1.PeerMessage
+	28,  // 4: parley.v1.PeerFrame.page:type_name -> parley.v1.PageNote
+	37,  // 5: parley.v1.PeerHello.seen:type_name -> parley.v1.PeerSeen
+	36,  // 6: parley.v1.PeerHello.key:type_name -> parley.v1.PeerKey
+	31,  // 7: parley.v1.PeerHello.roster:type_name -> parley.v1.Roster
+	31,  // 8: parley.v1.JoinReply.roster:type_name -> parley.v1.Roster
 	9,   // 9: parley.v1.ChangeAnswer.class:type_name -> parley.v1.Class
-	34,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
-	33,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
-	28,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
-	50,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
-	52,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
-	55,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
-	56,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
-	47,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
-	49,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
-	45,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
-	46,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
-	38,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
-	31,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
-	32,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
-	147, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
-	222, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
-	290, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
-	207, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
-	203, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
-	206, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
-	37,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
-	41,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
-	44,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
-	288, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
-	289, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
-	48,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
+	37,  // 10: parley.v1.PeerWelcome.seen:type_name -> parley.v1.PeerSeen
+	36,  // 11: parley.v1.PeerWelcome.key:type_name -> parley.v1.PeerKey
+	31,  // 12: parley.v1.PeerWelcome.roster:type_name -> parley.v1.Roster
+	53,  // 13: parley.v1.PeerMessage.raft:type_name -> parley.v1.RaftMessage
+	55,  // 14: parley.v1.PeerMessage.presence:type_name -> parley.v1.Presence
+	58,  // 15: parley.v1.PeerMessage.chunk:type_name -> parley.v1.Chunk
+	59,  // 16: parley.v1.PeerMessage.chunk_ack:type_name -> parley.v1.ChunkAck
+	50,  // 17: parley.v1.PeerMessage.digests:type_name -> parley.v1.Digests
+	52,  // 18: parley.v1.PeerMessage.refill:type_name -> parley.v1.Refill
+	48,  // 19: parley.v1.PeerMessage.missing:type_name -> parley.v1.Missing
+	49,  // 20: parley.v1.PeerMessage.entries:type_name -> parley.v1.Entries
+	41,  // 21: parley.v1.PeerMessage.operator:type_name -> parley.v1.OperatorCommand
+	34,  // 22: parley.v1.PeerMessage.change:type_name -> parley.v1.ChangeRequest
+	35,  // 23: parley.v1.PeerMessage.changed:type_name -> parley.v1.ChangeAnswer
+	150, // 24: parley.v1.PeerMessage.typist:type_name -> parley.v1.Typist
+	225, // 25: parley.v1.PeerMessage.files:type_name -> parley.v1.FileReport
+	293, // 26: parley.v1.PeerMessage.relay:type_name -> parley.v1.Relay
+	210, // 27: parley.v1.PeerMessage.clock:type_name -> parley.v1.ClockMessage
+	206, // 28: parley.v1.PeerMessage.survey:type_name -> parley.v1.LogSurvey
+	209, // 29: parley.v1.PeerMessage.history:type_name -> parley.v1.HistoryCheck
+	40,  // 30: parley.v1.PeerMessage.raise:type_name -> parley.v1.RaisePoll
+	44,  // 31: parley.v1.SettingsReply.settings:type_name -> parley.v1.Setting
+	47,  // 32: parley.v1.AccountsReply.accounts:type_name -> parley.v1.Account
+	291, // 33: parley.v1.Account.last_refusal:type_name -> parley.v1.BotRefusal
+	292, // 34: parley.v1.Account.given_up:type_name -> parley.v1.GivenUp
+	51,  // 35: parley.v1.Digests.of:type_name -> parley.v1.VoterDigest
 	0,   // 36: parley.v1.RaftMessage.kind:type_name -> parley.v1.RaftKind
-	53,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
-	54,  // 38: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
-	51,  // 39: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
-	51,  // 40: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
-	61,  // 41: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
-	62,  // 42: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
-	151, // 43: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
-	152, // 44: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
-	153, // 45: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
-	60,  // 46: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
-	58,  // 47: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
+	56,  // 37: parley.v1.Presence.items:type_name -> parley.v1.HeardItem
+	57,  // 38: parley.v1.HeardItem.marks:type_name -> parley.v1.Mark
+	54,  // 39: parley.v1.Chunk.mark:type_name -> parley.v1.RaftMark
+	54,  // 40: parley.v1.ChunkAck.mark:type_name -> parley.v1.RaftMark
+	64,  // 41: parley.v1.ClientFrame.hello:type_name -> parley.v1.ClientHello
+	65,  // 42: parley.v1.ClientFrame.calls:type_name -> parley.v1.Call
+	154, // 43: parley.v1.ClientFrame.attaches:type_name -> parley.v1.Attach
+	155, // 44: parley.v1.ClientFrame.acks:type_name -> parley.v1.Ack
+	156, // 45: parley.v1.ClientFrame.detaches:type_name -> parley.v1.Detach
+	63,  // 46: parley.v1.ClientFrame.screen:type_name -> parley.v1.Screen
+	61,  // 47: parley.v1.ClientFrame.beats:type_name -> parley.v1.Beats
 	1,   // 48: parley.v1.Call.way:type_name -> parley.v1.Way
-	75,  // 49: parley.v1.Call.signup:type_name -> parley.v1.Signup
-	76,  // 50: parley.v1.Call.login:type_name -> parley.v1.Login
-	77,  // 51: parley.v1.Call.logout:type_name -> parley.v1.Logout
-	78,  // 52: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
-	79,  // 53: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
-	80,  // 54: parley.v1.Call.send:type_name -> parley.v1.Send
-	81,  // 55: parley.v1.Call.void:type_name -> parley.v1.Void
-	90,  // 56: parley.v1.Call.block:type_name -> parley.v1.Block
-	91,  // 57: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
-	93,  // 58: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
-	94,  // 59: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
-	95,  // 60: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
-	96,  // 61: parley.v1.Call.resume:type_name -> parley.v1.Resume
-	97,  // 62: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
-	114, // 63: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
-	115, // 64: parley.v1.Call.edit:type_name -> parley.v1.Edit
-	116, // 65: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
-	117, // 66: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
-	118, // 67: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
-	119, // 68: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
-	120, // 69: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
-	98,  // 70: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
-	99,  // 71: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
-	82,  // 72: parley.v1.Call.list:type_name -> parley.v1.List
-	83,  // 73: parley.v1.Call.history:type_name -> parley.v1.History
-	84,  // 74: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
-	92,  // 75: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
-	85,  // 76: parley.v1.Call.set:type_name -> parley.v1.Set
-	86,  // 77: parley.v1.Call.search:type_name -> parley.v1.Search
-	100, // 78: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
-	101, // 79: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
-	104, // 80: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
-	107, // 81: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
-	108, // 82: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
-	109, // 83: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
-	63,  // 84: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
-	64,  // 85: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
-	65,  // 86: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
-	66,  // 87: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
-	67,  // 88: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
-	68,  // 89: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
-	69,  // 90: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
-	70,  // 91: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
-	71,  // 92: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
-	72,  // 93: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
-	42,  // 94: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
-	110, // 95: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
-	39,  // 96: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
-	124, // 97: parley.v1.Call.react:type_name -> parley.v1.React
-	125, // 98: parley.v1.Call.pin:type_name -> parley.v1.Pin
-	126, // 99: parley.v1.Call.follow:type_name -> parley.v1.Follow
-	127, // 100: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
-	128, // 101: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
-	129, // 102: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
-	142, // 103: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
-	143, // 104: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
-	146, // 105: parley.v1.Call.typing:type_name -> parley.v1.Typing
-	135, // 106: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
-	136, // 107: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
-	137, // 108: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
-	141, // 109: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
-	213, // 110: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
-	214, // 111: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
-	208, // 112: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
-	209, // 113: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
-	210, // 114: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
-	238, // 115: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
-	239, // 116: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
-	240, // 117: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
-	241, // 118: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
-	242, // 119: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
-	243, // 120: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
-	244, // 121: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
-	249, // 122: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
-	250, // 123: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
-	251, // 124: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
-	252, // 125: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
-	254, // 126: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
-	255, // 127: parley.v1.Call.release_name:type_name -> parley.v1.ReleaseName
-	256, // 128: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
-	257, // 129: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
-	260, // 130: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
-	262, // 131: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
-	265, // 132: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
-	253, // 133: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
-	270, // 134: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
-	271, // 135: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
-	272, // 136: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
-	285, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
-	286, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
-	287, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
-	275, // 140: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
-	277, // 141: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
-	276, // 142: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
-	278, // 143: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
-	279, // 144: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
-	193, // 145: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
-	194, // 146: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
-	195, // 147: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
-	197, // 148: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
-	198, // 149: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
-	199, // 150: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
-	196, // 151: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
-	130, // 152: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
-	131, // 153: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
-	300, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
-	301, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
-	302, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
-	303, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
-	304, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
-	307, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
-	305, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
-	306, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
-	309, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
-	315, // 163: parley.v1.Call.interact:type_name -> parley.v1.Interact
-	316, // 164: parley.v1.Call.handle_interaction:type_name -> parley.v1.HandleInteraction
-	319, // 165: parley.v1.Call.set_slash_command:type_name -> parley.v1.SetSlashCommand
-	320, // 166: parley.v1.Call.list_slash_commands:type_name -> parley.v1.ListSlashCommands
-	74,  // 167: parley.v1.FactorList.list:type_name -> parley.v1.Factor
-	2,   // 168: parley.v1.Send.placement:type_name -> parley.v1.Placement
-	89,  // 169: parley.v1.Found.hits:type_name -> parley.v1.Hit
-	164, // 170: parley.v1.Hit.message:type_name -> parley.v1.Message
-	103, // 171: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
-	103, // 172: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
-	106, // 173: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
-	112, // 174: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
-	3,   // 175: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
-	113, // 176: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
-	113, // 177: parley.v1.Edit.in:type_name -> parley.v1.Where
-	113, // 178: parley.v1.Unsend.in:type_name -> parley.v1.Where
-	113, // 179: parley.v1.MarkRead.in:type_name -> parley.v1.Where
-	113, // 180: parley.v1.ListConversations.only:type_name -> parley.v1.Where
-	113, // 181: parley.v1.ListMembers.room:type_name -> parley.v1.Where
-	121, // 182: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
-	122, // 183: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
-	113, // 184: parley.v1.React.in:type_name -> parley.v1.Where
-	113, // 185: parley.v1.Pin.in:type_name -> parley.v1.Where
-	113, // 186: parley.v1.Follow.in:type_name -> parley.v1.Where
-	113, // 187: parley.v1.MarkThread.in:type_name -> parley.v1.Where
-	4,   // 188: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
-	113, // 189: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
-	6,   // 190: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
-	133, // 191: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
-	134, // 192: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
-	134, // 193: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
-	113, // 194: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
-	5,   // 195: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
-	139, // 196: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
-	140, // 197: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
-	7,   // 198: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
-	8,   // 199: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
-	113, // 200: parley.v1.ListMessages.in:type_name -> parley.v1.Where
-	145, // 201: parley.v1.People.list:type_name -> parley.v1.Person
-	113, // 202: parley.v1.Typing.in:type_name -> parley.v1.Where
-	149, // 203: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
-	148, // 204: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
-	54,  // 205: parley.v1.Ack.marks:type_name -> parley.v1.Mark
-	155, // 206: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
-	166, // 207: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
-	167, // 208: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
-	159, // 209: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
-	168, // 210: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
-	59,  // 211: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
-	157, // 212: parley.v1.ServerHello.members:type_name -> parley.v1.Member
-	158, // 213: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
-	156, // 214: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
-	9,   // 215: parley.v1.Reply.class:type_name -> parley.v1.Class
-	160, // 216: parley.v1.Reply.result:type_name -> parley.v1.Result
-	161, // 217: parley.v1.Reply.page:type_name -> parley.v1.Page
-	162, // 218: parley.v1.Reply.thread:type_name -> parley.v1.Thread
-	163, // 219: parley.v1.Reply.identity:type_name -> parley.v1.Identity
-	87,  // 220: parley.v1.Reply.found:type_name -> parley.v1.Found
-	123, // 221: parley.v1.Reply.listing:type_name -> parley.v1.Listing
-	102, // 222: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
-	105, // 223: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
-	43,  // 224: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
-	111, // 225: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
-	40,  // 226: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
-	138, // 227: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
-	73,  // 228: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
-	144, // 229: parley.v1.Reply.people:type_name -> parley.v1.People
-	245, // 230: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
-	258, // 231: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
-	261, // 232: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
-	263, // 233: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
-	266, // 234: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
-	273, // 235: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
-	280, // 236: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
-	281, // 237: parley.v1.Reply.stopped:type_name -> parley.v1.StopList
-	200, // 238: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
-	132, // 239: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
-	211, // 240: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
-	308, // 241: parley.v1.Reply.email:type_name -> parley.v1.EmailState
-	310, // 242: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
-	321, // 243: parley.v1.Reply.slash_commands:type_name -> parley.v1.SlashCommandList
-	164, // 244: parley.v1.Thread.messages:type_name -> parley.v1.Message
-	2,   // 245: parley.v1.Message.placement:type_name -> parley.v1.Placement
-	148, // 246: parley.v1.Message.activity:type_name -> parley.v1.Activity
-	191, // 247: parley.v1.Message.files:type_name -> parley.v1.File
-	10,  // 248: parley.v1.Message.mention:type_name -> parley.v1.Mention
-	313, // 249: parley.v1.Message.blocks:type_name -> parley.v1.Blocks
-	11,  // 250: parley.v1.Event.kind:type_name -> parley.v1.EventKind
-	165, // 251: parley.v1.Push.event:type_name -> parley.v1.Event
-	164, // 252: parley.v1.Push.message:type_name -> parley.v1.Message
-	121, // 253: parley.v1.Push.read:type_name -> parley.v1.Summary
-	150, // 254: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
-	147, // 255: parley.v1.Push.typist:type_name -> parley.v1.Typist
-	317, // 256: parley.v1.Push.interaction:type_name -> parley.v1.Interaction
-	12,  // 257: parley.v1.Closing.why:type_name -> parley.v1.Why
-	13,  // 258: parley.v1.StatusReply.role:type_name -> parley.v1.Role
-	179, // 259: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
-	158, // 260: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
-	180, // 261: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
-	185, // 262: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
-	178, // 263: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
-	172, // 264: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
-	177, // 265: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
-	224, // 266: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
-	247, // 267: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
-	312, // 268: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
-	202, // 269: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
-	268, // 270: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
-	88,  // 271: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
-	296, // 272: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
-	171, // 273: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
-	176, // 274: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
-	173, // 275: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
-	181, // 276: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
-	185, // 277: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
-	184, // 278: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
-	190, // 279: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
-	51,  // 280: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
-	14,  // 281: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
-	192, // 282: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
-	2,   // 283: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
-	113, // 284: parley.v1.Schedule.about:type_name -> parley.v1.Where
-	192, // 285: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
-	16,  // 286: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
-	17,  // 287: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
-	113, // 288: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
-	201, // 289: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
-	14,  // 290: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
-	15,  // 291: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
-	192, // 292: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
-	2,   // 293: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
-	191, // 294: parley.v1.Scheduled.files:type_name -> parley.v1.File
-	113, // 295: parley.v1.Scheduled.about:type_name -> parley.v1.Where
-	51,  // 296: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
-	51,  // 297: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
-	204, // 298: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
-	205, // 299: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
-	51,  // 300: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
-	204, // 301: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
-	212, // 302: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
-	191, // 303: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
-	215, // 304: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
-	159, // 305: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
-	191, // 306: parley.v1.UploadReply.file:type_name -> parley.v1.File
-	159, // 307: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
-	191, // 308: parley.v1.DownloadPart.file:type_name -> parley.v1.File
-	223, // 309: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
-	223, // 310: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
-	223, // 311: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
-	223, // 312: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
-	223, // 313: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
-	223, // 314: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
-	223, // 315: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
-	226, // 316: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
-	191, // 317: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
-	236, // 318: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
-	236, // 319: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
-	237, // 320: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
-	113, // 321: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
-	18,  // 322: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
-	237, // 323: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
-	246, // 324: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
-	18,  // 325: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
-	248, // 326: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
-	113, // 327: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
-	113, // 328: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
-	113, // 329: parley.v1.DismissReport.in:type_name -> parley.v1.Where
-	259, // 330: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
-	19,  // 331: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
-	223, // 332: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
-	264, // 333: parley.v1.ReportList.reports:type_name -> parley.v1.Report
-	89,  // 334: parley.v1.Report.hit:type_name -> parley.v1.Hit
-	267, // 335: parley.v1.ActionList.actions:type_name -> parley.v1.Action
-	269, // 336: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
-	113, // 337: parley.v1.CreateHook.room:type_name -> parley.v1.Where
-	113, // 338: parley.v1.ListHooks.room:type_name -> parley.v1.Where
-	274, // 339: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
-	288, // 340: parley.v1.Hook.refusal:type_name -> parley.v1.BotRefusal
-	112, // 341: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
-	274, // 342: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
-	103, // 343: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
-	106, // 344: parley.v1.Belongings.devices:type_name -> parley.v1.Device
-	284, // 345: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
-	283, // 346: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
-	103, // 347: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
-	282, // 348: parley.v1.Belongings.at_risk:type_name -> parley.v1.Stop
-	282, // 349: parley.v1.StopList.stops:type_name -> parley.v1.Stop
-	103, // 350: parley.v1.Stop.invite:type_name -> parley.v1.OpenInvite
-	299, // 351: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
-	310, // 352: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
-	311, // 353: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
-	314, // 354: parley.v1.Blocks.buttons:type_name -> parley.v1.Button
-	20,  // 355: parley.v1.Button.style:type_name -> parley.v1.ButtonStyle
-	113, // 356: parley.v1.Interact.in:type_name -> parley.v1.Where
-	314, // 357: parley.v1.Interaction.button:type_name -> parley.v1.Button
-	318, // 358: parley.v1.SetSlashCommand.command:type_name -> parley.v1.SlashCommand
-	318, // 359: parley.v1.SlashCommandList.commands:type_name -> parley.v1.SlashCommand
-	24,  // 360: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
-	29,  // 361: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
-	220, // 362: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
-	21,  // 363: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
-	297, // 364: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
-	22,  // 365: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
-	57,  // 366: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
-	169, // 367: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
-	216, // 368: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
-	218, // 369: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
-	182, // 370: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
-	182, // 371: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
-	185, // 372: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
-	39,  // 373: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
-	320, // 374: parley.v1.Admin.SlashCommands:input_type -> parley.v1.ListSlashCommands
-	42,  // 375: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
-	101, // 376: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
-	104, // 377: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
-	279, // 378: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
-	110, // 379: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
-	187, // 380: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
-	38,  // 381: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
-	31,  // 382: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
-	227, // 383: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
-	228, // 384: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
-	230, // 385: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
-	232, // 386: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
-	174, // 387: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
-	234, // 388: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
-	297, // 389: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
-	260, // 390: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
-	262, // 391: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
-	291, // 392: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
-	295, // 393: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
-	293, // 394: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
-	216, // 395: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
-	218, // 396: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
-	24,  // 397: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
-	30,  // 398: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
-	221, // 399: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
-	21,  // 400: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
-	299, // 401: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
-	23,  // 402: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
-	154, // 403: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
-	170, // 404: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
-	217, // 405: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
-	219, // 406: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
-	189, // 407: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
-	183, // 408: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
-	186, // 409: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
-	40,  // 410: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
-	321, // 411: parley.v1.Admin.SlashCommands:output_type -> parley.v1.SlashCommandList
-	43,  // 412: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
-	102, // 413: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
-	159, // 414: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
-	159, // 415: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
-	111, // 416: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
-	188, // 417: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
-	159, // 418: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
-	28,  // 419: parley.v1.Admin.Change:output_type -> parley.v1.Roster
-	225, // 420: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
-	229, // 421: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
-	231, // 422: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
-	233, // 423: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
-	175, // 424: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
-	235, // 425: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
-	298, // 426: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
-	159, // 427: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
-	159, // 428: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
-	292, // 429: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
-	159, // 430: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
-	294, // 431: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
-	217, // 432: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
-	219, // 433: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
-	397, // [397:434] is the sub-list for method output_type
-	360, // [360:397] is the sub-list for method input_type
-	360, // [360:360] is the sub-list for extension type_name
-	360, // [360:360] is the sub-list for extension extendee
-	0,   // [0:360] is the sub-list for field type_name
+	78,  // 49: parley.v1.Call.signup:type_name -> parley.v1.Signup
+	79,  // 50: parley.v1.Call.login:type_name -> parley.v1.Login
+	80,  // 51: parley.v1.Call.logout:type_name -> parley.v1.Logout
+	81,  // 52: parley.v1.Call.passwd:type_name -> parley.v1.Passwd
+	82,  // 53: parley.v1.Call.delete_account:type_name -> parley.v1.DeleteAccount
+	83,  // 54: parley.v1.Call.send:type_name -> parley.v1.Send
+	84,  // 55: parley.v1.Call.void:type_name -> parley.v1.Void
+	93,  // 56: parley.v1.Call.block:type_name -> parley.v1.Block
+	94,  // 57: parley.v1.Call.unblock:type_name -> parley.v1.Unblock
+	96,  // 58: parley.v1.Call.create_invite:type_name -> parley.v1.CreateInvite
+	97,  // 59: parley.v1.Call.set_role:type_name -> parley.v1.SetRole
+	98,  // 60: parley.v1.Call.suspend:type_name -> parley.v1.Suspend
+	99,  // 61: parley.v1.Call.resume:type_name -> parley.v1.Resume
+	100, // 62: parley.v1.Call.reset_password:type_name -> parley.v1.ResetPassword
+	117, // 63: parley.v1.Call.change_room:type_name -> parley.v1.ChangeRoom
+	118, // 64: parley.v1.Call.edit:type_name -> parley.v1.Edit
+	119, // 65: parley.v1.Call.unsend:type_name -> parley.v1.Unsend
+	120, // 66: parley.v1.Call.mark_read:type_name -> parley.v1.MarkRead
+	121, // 67: parley.v1.Call.list_conversations:type_name -> parley.v1.ListConversations
+	122, // 68: parley.v1.Call.list_rooms:type_name -> parley.v1.ListRooms
+	123, // 69: parley.v1.Call.list_members:type_name -> parley.v1.ListMembers
+	101, // 70: parley.v1.Call.clean_rooms:type_name -> parley.v1.CleanRooms
+	102, // 71: parley.v1.Call.leave_rooms:type_name -> parley.v1.LeaveRooms
+	85,  // 72: parley.v1.Call.list:type_name -> parley.v1.List
+	86,  // 73: parley.v1.Call.history:type_name -> parley.v1.History
+	87,  // 74: parley.v1.Call.whoami:type_name -> parley.v1.Whoami
+	95,  // 75: parley.v1.Call.list_blocked:type_name -> parley.v1.ListBlocked
+	88,  // 76: parley.v1.Call.set:type_name -> parley.v1.Set
+	89,  // 77: parley.v1.Call.search:type_name -> parley.v1.Search
+	103, // 78: parley.v1.Call.revoke_invite:type_name -> parley.v1.RevokeInvite
+	104, // 79: parley.v1.Call.list_invites:type_name -> parley.v1.ListInvites
+	107, // 80: parley.v1.Call.list_devices:type_name -> parley.v1.ListDevices
+	110, // 81: parley.v1.Call.end_devices:type_name -> parley.v1.EndDevices
+	111, // 82: parley.v1.Call.create_reset:type_name -> parley.v1.CreateReset
+	112, // 83: parley.v1.Call.use_reset:type_name -> parley.v1.UseReset
+	66,  // 84: parley.v1.Call.sign_in:type_name -> parley.v1.SignIn
+	67,  // 85: parley.v1.Call.prove:type_name -> parley.v1.FreshProof
+	68,  // 86: parley.v1.Call.link_provider:type_name -> parley.v1.LinkProvider
+	69,  // 87: parley.v1.Call.unlink:type_name -> parley.v1.Unlink
+	70,  // 88: parley.v1.Call.approve_device:type_name -> parley.v1.ApproveDevice
+	71,  // 89: parley.v1.Call.create_single_password:type_name -> parley.v1.CreateSinglePassword
+	72,  // 90: parley.v1.Call.add_factor:type_name -> parley.v1.AddFactor
+	73,  // 91: parley.v1.Call.remove_factor:type_name -> parley.v1.RemoveFactor
+	74,  // 92: parley.v1.Call.reset_factors:type_name -> parley.v1.ResetFactors
+	75,  // 93: parley.v1.Call.list_factors:type_name -> parley.v1.ListFactors
+	45,  // 94: parley.v1.Call.list_accounts:type_name -> parley.v1.AccountsRequest
+	113, // 95: parley.v1.Call.list_all_rooms:type_name -> parley.v1.ListAllRooms
+	42,  // 96: parley.v1.Call.list_settings:type_name -> parley.v1.SettingsRequest
+	127, // 97: parley.v1.Call.react:type_name -> parley.v1.React
+	128, // 98: parley.v1.Call.pin:type_name -> parley.v1.Pin
+	129, // 99: parley.v1.Call.follow:type_name -> parley.v1.Follow
+	130, // 100: parley.v1.Call.mark_thread:type_name -> parley.v1.MarkThread
+	131, // 101: parley.v1.Call.set_profile:type_name -> parley.v1.SetProfile
+	132, // 102: parley.v1.Call.configure_room:type_name -> parley.v1.ConfigureRoom
+	145, // 103: parley.v1.Call.list_messages:type_name -> parley.v1.ListMessages
+	146, // 104: parley.v1.Call.list_people:type_name -> parley.v1.ListPeople
+	149, // 105: parley.v1.Call.typing:type_name -> parley.v1.Typing
+	138, // 106: parley.v1.Call.set_room_option:type_name -> parley.v1.SetRoomOption
+	139, // 107: parley.v1.Call.set_choice:type_name -> parley.v1.SetChoice
+	140, // 108: parley.v1.Call.list_choices:type_name -> parley.v1.ListChoices
+	144, // 109: parley.v1.Call.change_sidebar:type_name -> parley.v1.ChangeSidebar
+	216, // 110: parley.v1.Call.drop_file:type_name -> parley.v1.DropFile
+	217, // 111: parley.v1.Call.set_photo:type_name -> parley.v1.SetPhoto
+	211, // 112: parley.v1.Call.add_emoji:type_name -> parley.v1.AddEmoji
+	212, // 113: parley.v1.Call.remove_emoji:type_name -> parley.v1.RemoveEmoji
+	213, // 114: parley.v1.Call.list_emoji:type_name -> parley.v1.ListEmoji
+	241, // 115: parley.v1.Call.set_notify:type_name -> parley.v1.SetNotify
+	242, // 116: parley.v1.Call.set_notify_level:type_name -> parley.v1.SetNotifyLevel
+	243, // 117: parley.v1.Call.ask_push_key:type_name -> parley.v1.AskPushKey
+	244, // 118: parley.v1.Call.subscribe:type_name -> parley.v1.Subscribe
+	245, // 119: parley.v1.Call.unsubscribe:type_name -> parley.v1.Unsubscribe
+	246, // 120: parley.v1.Call.show_notify:type_name -> parley.v1.ShowNotify
+	247, // 121: parley.v1.Call.try_notify:type_name -> parley.v1.TryNotify
+	252, // 122: parley.v1.Call.remove_message:type_name -> parley.v1.RemoveMessage
+	253, // 123: parley.v1.Call.report_message:type_name -> parley.v1.ReportMessage
+	254, // 124: parley.v1.Call.dismiss_report:type_name -> parley.v1.DismissReport
+	255, // 125: parley.v1.Call.delete_room:type_name -> parley.v1.DeleteRoom
+	257, // 126: parley.v1.Call.erase_user:type_name -> parley.v1.EraseUser
+	258, // 127: parley.v1.Call.release_name:type_name -> parley.v1.ReleaseName
+	259, // 128: parley.v1.Call.set_retention:type_name -> parley.v1.SetRetention
+	260, // 129: parley.v1.Call.list_erased:type_name -> parley.v1.ListErased
+	263, // 130: parley.v1.Call.preview_erasure:type_name -> parley.v1.PreviewErasure
+	265, // 131: parley.v1.Call.list_reports:type_name -> parley.v1.ListReports
+	268, // 132: parley.v1.Call.list_actions:type_name -> parley.v1.ListActions
+	256, // 133: parley.v1.Call.erase_account:type_name -> parley.v1.EraseAccount
+	273, // 134: parley.v1.Call.create_hook:type_name -> parley.v1.CreateHook
+	274, // 135: parley.v1.Call.revoke_hook:type_name -> parley.v1.RevokeHook
+	275, // 136: parley.v1.Call.list_hooks:type_name -> parley.v1.ListHooks
+	288, // 137: parley.v1.Call.create_bot:type_name -> parley.v1.CreateBot
+	289, // 138: parley.v1.Call.set_bot_token:type_name -> parley.v1.SetBotToken
+	290, // 139: parley.v1.Call.set_bot_option:type_name -> parley.v1.SetBotOption
+	278, // 140: parley.v1.Call.set_hook_option:type_name -> parley.v1.SetHookOption
+	280, // 141: parley.v1.Call.offboard:type_name -> parley.v1.Offboard
+	279, // 142: parley.v1.Call.take_hook:type_name -> parley.v1.TakeHook
+	281, // 143: parley.v1.Call.resume_program:type_name -> parley.v1.ResumeProgram
+	282, // 144: parley.v1.Call.list_belongings:type_name -> parley.v1.ListBelongings
+	196, // 145: parley.v1.Call.schedule:type_name -> parley.v1.Schedule
+	197, // 146: parley.v1.Call.change_scheduled:type_name -> parley.v1.ChangeScheduled
+	198, // 147: parley.v1.Call.manage_scheduled:type_name -> parley.v1.ManageScheduled
+	200, // 148: parley.v1.Call.list_scheduled:type_name -> parley.v1.ListScheduled
+	201, // 149: parley.v1.Call.manage_reminder:type_name -> parley.v1.ManageReminder
+	202, // 150: parley.v1.Call.list_room_reminders:type_name -> parley.v1.ListRoomReminders
+	199, // 151: parley.v1.Call.hold_scheduled:type_name -> parley.v1.HoldScheduled
+	133, // 152: parley.v1.Call.change_user_group:type_name -> parley.v1.ChangeUserGroup
+	134, // 153: parley.v1.Call.list_user_groups:type_name -> parley.v1.ListUserGroups
+	303, // 154: parley.v1.Call.set_email:type_name -> parley.v1.SetEmail
+	304, // 155: parley.v1.Call.confirm_email:type_name -> parley.v1.ConfirmEmail
+	305, // 156: parley.v1.Call.remove_email:type_name -> parley.v1.RemoveEmail
+	306, // 157: parley.v1.Call.set_email_notify:type_name -> parley.v1.SetEmailNotify
+	307, // 158: parley.v1.Call.mail_invite:type_name -> parley.v1.MailInvite
+	310, // 159: parley.v1.Call.show_email:type_name -> parley.v1.ShowEmail
+	308, // 160: parley.v1.Call.resend_invite:type_name -> parley.v1.ResendInvite
+	309, // 161: parley.v1.Call.answer_email_offer:type_name -> parley.v1.AnswerEmailOffer
+	312, // 162: parley.v1.Call.list_mail_failures:type_name -> parley.v1.ListMailFailures
+	318, // 163: parley.v1.Call.interact:type_name -> parley.v1.Interact
+	319, // 164: parley.v1.Call.handle_interaction:type_name -> parley.v1.HandleInteraction
+	322, // 165: parley.v1.Call.set_slash_command:type_name -> parley.v1.SetSlashCommand
+	323, // 166: parley.v1.Call.list_slash_commands:type_name -> parley.v1.ListSlashCommands
+	330, // 167: parley.v1.Call.mark_private:type_name -> parley.v1.MarkPrivate
+	328, // 168: parley.v1.Call.list_private:type_name -> parley.v1.ListPrivate
+	77,  // 169: parley.v1.FactorList.list:type_name -> parley.v1.Factor
+	2,   // 170: parley.v1.Send.placement:type_name -> parley.v1.Placement
+	92,  // 171: parley.v1.Found.hits:type_name -> parley.v1.Hit
+	167, // 172: parley.v1.Hit.message:type_name -> parley.v1.Message
+	106, // 173: parley.v1.InviteList.open:type_name -> parley.v1.OpenInvite
+	106, // 174: parley.v1.InviteList.personal:type_name -> parley.v1.OpenInvite
+	109, // 175: parley.v1.DeviceList.devices:type_name -> parley.v1.Device
+	115, // 176: parley.v1.RoomList.rooms:type_name -> parley.v1.RoomOverview
+	3,   // 177: parley.v1.ChangeRoom.op:type_name -> parley.v1.RoomOp
+	116, // 178: parley.v1.ChangeRoom.room:type_name -> parley.v1.Where
+	116, // 179: parley.v1.Edit.in:type_name -> parley.v1.Where
+	116, // 180: parley.v1.Unsend.in:type_name -> parley.v1.Where
+	116, // 181: parley.v1.MarkRead.in:type_name -> parley.v1.Where
+	116, // 182: parley.v1.ListConversations.only:type_name -> parley.v1.Where
+	116, // 183: parley.v1.ListMembers.room:type_name -> parley.v1.Where
+	124, // 184: parley.v1.Listing.conversations:type_name -> parley.v1.Summary
+	125, // 185: parley.v1.Listing.members:type_name -> parley.v1.RoomMember
+	116, // 186: parley.v1.React.in:type_name -> parley.v1.Where
+	116, // 187: parley.v1.Pin.in:type_name -> parley.v1.Where
+	116, // 188: parley.v1.Follow.in:type_name -> parley.v1.Where
+	116, // 189: parley.v1.MarkThread.in:type_name -> parley.v1.Where
+	4,   // 190: parley.v1.ConfigureRoom.op:type_name -> parley.v1.ConfigureOp
+	116, // 191: parley.v1.ConfigureRoom.room:type_name -> parley.v1.Where
+	6,   // 192: parley.v1.ChangeUserGroup.op:type_name -> parley.v1.UserGroupOp
+	136, // 193: parley.v1.UserGroupList.list:type_name -> parley.v1.UserGroup
+	137, // 194: parley.v1.UserGroup.members:type_name -> parley.v1.UserGroupMember
+	137, // 195: parley.v1.UserGroup.managers:type_name -> parley.v1.UserGroupMember
+	116, // 196: parley.v1.SetRoomOption.room:type_name -> parley.v1.Where
+	5,   // 197: parley.v1.SetRoomOption.option:type_name -> parley.v1.RoomOption
+	142, // 198: parley.v1.ChoiceList.list:type_name -> parley.v1.Choice
+	143, // 199: parley.v1.ChoiceList.sections:type_name -> parley.v1.Section
+	7,   // 200: parley.v1.ChangeSidebar.op:type_name -> parley.v1.SidebarOp
+	8,   // 201: parley.v1.ListMessages.kind:type_name -> parley.v1.ListKind
+	116, // 202: parley.v1.ListMessages.in:type_name -> parley.v1.Where
+	148, // 203: parley.v1.People.list:type_name -> parley.v1.Person
+	116, // 204: parley.v1.Typing.in:type_name -> parley.v1.Where
+	152, // 205: parley.v1.Activity.reactions:type_name -> parley.v1.Reaction
+	151, // 206: parley.v1.ActivityChange.activity:type_name -> parley.v1.Activity
+	57,  // 207: parley.v1.Ack.marks:type_name -> parley.v1.Mark
+	158, // 208: parley.v1.ServerFrame.hello:type_name -> parley.v1.ServerHello
+	169, // 209: parley.v1.ServerFrame.attached:type_name -> parley.v1.Attached
+	170, // 210: parley.v1.ServerFrame.pushes:type_name -> parley.v1.Push
+	162, // 211: parley.v1.ServerFrame.replies:type_name -> parley.v1.Reply
+	171, // 212: parley.v1.ServerFrame.closings:type_name -> parley.v1.Closing
+	62,  // 213: parley.v1.ServerFrame.beat:type_name -> parley.v1.Beat
+	160, // 214: parley.v1.ServerHello.members:type_name -> parley.v1.Member
+	161, // 215: parley.v1.ServerHello.policy:type_name -> parley.v1.Policy
+	159, // 216: parley.v1.ServerHello.ancestors:type_name -> parley.v1.Ancestor
+	9,   // 217: parley.v1.Reply.class:type_name -> parley.v1.Class
+	163, // 218: parley.v1.Reply.result:type_name -> parley.v1.Result
+	164, // 219: parley.v1.Reply.page:type_name -> parley.v1.Page
+	165, // 220: parley.v1.Reply.thread:type_name -> parley.v1.Thread
+	166, // 221: parley.v1.Reply.identity:type_name -> parley.v1.Identity
+	90,  // 222: parley.v1.Reply.found:type_name -> parley.v1.Found
+	126, // 223: parley.v1.Reply.listing:type_name -> parley.v1.Listing
+	105, // 224: parley.v1.Reply.invites:type_name -> parley.v1.InviteList
+	108, // 225: parley.v1.Reply.devices:type_name -> parley.v1.DeviceList
+	46,  // 226: parley.v1.Reply.accounts:type_name -> parley.v1.AccountsReply
+	114, // 227: parley.v1.Reply.rooms:type_name -> parley.v1.RoomList
+	43,  // 228: parley.v1.Reply.settings:type_name -> parley.v1.SettingsReply
+	141, // 229: parley.v1.Reply.choices:type_name -> parley.v1.ChoiceList
+	76,  // 230: parley.v1.Reply.factors:type_name -> parley.v1.FactorList
+	147, // 231: parley.v1.Reply.people:type_name -> parley.v1.People
+	248, // 232: parley.v1.Reply.notify:type_name -> parley.v1.NotifyState
+	261, // 233: parley.v1.Reply.erased:type_name -> parley.v1.ErasedList
+	264, // 234: parley.v1.Reply.preview:type_name -> parley.v1.ErasurePreview
+	266, // 235: parley.v1.Reply.reports:type_name -> parley.v1.ReportList
+	269, // 236: parley.v1.Reply.actions:type_name -> parley.v1.ActionList
+	276, // 237: parley.v1.Reply.hooks:type_name -> parley.v1.HookList
+	283, // 238: parley.v1.Reply.belongings:type_name -> parley.v1.Belongings
+	284, // 239: parley.v1.Reply.stopped:type_name -> parley.v1.StopList
+	203, // 240: parley.v1.Reply.scheduled:type_name -> parley.v1.ScheduledList
+	135, // 241: parley.v1.Reply.user_groups:type_name -> parley.v1.UserGroupList
+	214, // 242: parley.v1.Reply.emoji:type_name -> parley.v1.EmojiList
+	311, // 243: parley.v1.Reply.email:type_name -> parley.v1.EmailState
+	313, // 244: parley.v1.Reply.mail_failures:type_name -> parley.v1.MailFailureList
+	324, // 245: parley.v1.Reply.slash_commands:type_name -> parley.v1.SlashCommandList
+	329, // 246: parley.v1.Reply.private_items:type_name -> parley.v1.PrivateList
+	167, // 247: parley.v1.Thread.messages:type_name -> parley.v1.Message
+	2,   // 248: parley.v1.Message.placement:type_name -> parley.v1.Placement
+	151, // 249: parley.v1.Message.activity:type_name -> parley.v1.Activity
+	194, // 250: parley.v1.Message.files:type_name -> parley.v1.File
+	10,  // 251: parley.v1.Message.mention:type_name -> parley.v1.Mention
+	316, // 252: parley.v1.Message.blocks:type_name -> parley.v1.Blocks
+	11,  // 253: parley.v1.Event.kind:type_name -> parley.v1.EventKind
+	168, // 254: parley.v1.Push.event:type_name -> parley.v1.Event
+	167, // 255: parley.v1.Push.message:type_name -> parley.v1.Message
+	124, // 256: parley.v1.Push.read:type_name -> parley.v1.Summary
+	153, // 257: parley.v1.Push.activity:type_name -> parley.v1.ActivityChange
+	150, // 258: parley.v1.Push.typist:type_name -> parley.v1.Typist
+	320, // 259: parley.v1.Push.interaction:type_name -> parley.v1.Interaction
+	12,  // 260: parley.v1.Closing.why:type_name -> parley.v1.Why
+	13,  // 261: parley.v1.StatusReply.role:type_name -> parley.v1.Role
+	182, // 262: parley.v1.StatusReply.members:type_name -> parley.v1.MemberStatus
+	161, // 263: parley.v1.StatusReply.policy:type_name -> parley.v1.Policy
+	183, // 264: parley.v1.StatusReply.backups:type_name -> parley.v1.BackupStatus
+	188, // 265: parley.v1.StatusReply.tasks:type_name -> parley.v1.Task
+	181, // 266: parley.v1.StatusReply.rollback_reports:type_name -> parley.v1.RollbackReport
+	175, // 267: parley.v1.StatusReply.domain:type_name -> parley.v1.DomainStatus
+	180, // 268: parley.v1.StatusReply.certificates:type_name -> parley.v1.CertificateStatus
+	227, // 269: parley.v1.StatusReply.files:type_name -> parley.v1.FileStatus
+	250, // 270: parley.v1.StatusReply.web_push:type_name -> parley.v1.WebPushStatus
+	315, // 271: parley.v1.StatusReply.mail:type_name -> parley.v1.MailStatus
+	205, // 272: parley.v1.StatusReply.scheduled:type_name -> parley.v1.ScheduledStatus
+	271, // 273: parley.v1.StatusReply.erasure:type_name -> parley.v1.ErasureStatus
+	91,  // 274: parley.v1.StatusReply.index_build:type_name -> parley.v1.IndexBuild
+	299, // 275: parley.v1.StatusReply.posts:type_name -> parley.v1.PostCounts
+	174, // 276: parley.v1.StatusReply.raise:type_name -> parley.v1.RaiseStatus
+	179, // 277: parley.v1.DomainStatus.records:type_name -> parley.v1.DNSRecord
+	176, // 278: parley.v1.DomainStatus.old_names:type_name -> parley.v1.OldName
+	184, // 279: parley.v1.BackupStatus.continuous:type_name -> parley.v1.ContinuousBackupStatus
+	188, // 280: parley.v1.BackUpNowReply.progress:type_name -> parley.v1.Task
+	187, // 281: parley.v1.BackUpNowReply.result:type_name -> parley.v1.BackupResult
+	193, // 282: parley.v1.BackupPart.head:type_name -> parley.v1.BackupHead
+	54,  // 283: parley.v1.BackupHead.mark:type_name -> parley.v1.RaftMark
+	14,  // 284: parley.v1.Schedule.kind:type_name -> parley.v1.ScheduledKind
+	195, // 285: parley.v1.Schedule.repeat:type_name -> parley.v1.Repeat
+	2,   // 286: parley.v1.Schedule.placement:type_name -> parley.v1.Placement
+	116, // 287: parley.v1.Schedule.about:type_name -> parley.v1.Where
+	195, // 288: parley.v1.ChangeScheduled.repeat:type_name -> parley.v1.Repeat
+	16,  // 289: parley.v1.ManageScheduled.op:type_name -> parley.v1.ScheduledOp
+	17,  // 290: parley.v1.ManageReminder.op:type_name -> parley.v1.ReminderOp
+	116, // 291: parley.v1.ListRoomReminders.room:type_name -> parley.v1.Where
+	204, // 292: parley.v1.ScheduledList.list:type_name -> parley.v1.Scheduled
+	14,  // 293: parley.v1.Scheduled.kind:type_name -> parley.v1.ScheduledKind
+	15,  // 294: parley.v1.Scheduled.state:type_name -> parley.v1.ScheduledState
+	195, // 295: parley.v1.Scheduled.repeat:type_name -> parley.v1.Repeat
+	2,   // 296: parley.v1.Scheduled.placement:type_name -> parley.v1.Placement
+	194, // 297: parley.v1.Scheduled.files:type_name -> parley.v1.File
+	116, // 298: parley.v1.Scheduled.about:type_name -> parley.v1.Where
+	54,  // 299: parley.v1.LogSurvey.last:type_name -> parley.v1.RaftMark
+	54,  // 300: parley.v1.LogSurvey.committed:type_name -> parley.v1.RaftMark
+	207, // 301: parley.v1.LogSurvey.pledge:type_name -> parley.v1.Pledge
+	208, // 302: parley.v1.LogSurvey.notice:type_name -> parley.v1.PledgeNotice
+	54,  // 303: parley.v1.Pledge.last:type_name -> parley.v1.RaftMark
+	207, // 304: parley.v1.PledgeNotice.pledge:type_name -> parley.v1.Pledge
+	215, // 305: parley.v1.EmojiList.list:type_name -> parley.v1.CustomEmoji
+	194, // 306: parley.v1.CustomEmoji.file:type_name -> parley.v1.File
+	218, // 307: parley.v1.UploadPart.head:type_name -> parley.v1.UploadHead
+	162, // 308: parley.v1.UploadReply.refusal:type_name -> parley.v1.Reply
+	194, // 309: parley.v1.UploadReply.file:type_name -> parley.v1.File
+	162, // 310: parley.v1.DownloadPart.refusal:type_name -> parley.v1.Reply
+	194, // 311: parley.v1.DownloadPart.file:type_name -> parley.v1.File
+	226, // 312: parley.v1.FileStatus.all:type_name -> parley.v1.FileCount
+	226, // 313: parley.v1.FileStatus.reserved:type_name -> parley.v1.FileCount
+	226, // 314: parley.v1.FileStatus.lost:type_name -> parley.v1.FileCount
+	226, // 315: parley.v1.FileStatus.in_bucket:type_name -> parley.v1.FileCount
+	226, // 316: parley.v1.FileStatus.given_up:type_name -> parley.v1.FileCount
+	226, // 317: parley.v1.FileStatus.held:type_name -> parley.v1.FileCount
+	226, // 318: parley.v1.FileStatus.lacking:type_name -> parley.v1.FileCount
+	229, // 319: parley.v1.FileSurvey.list:type_name -> parley.v1.SurveyedFile
+	194, // 320: parley.v1.SurveyedFile.file:type_name -> parley.v1.File
+	239, // 321: parley.v1.ProviderReply.sign_in:type_name -> parley.v1.TrialVerdict
+	239, // 322: parley.v1.ProviderReply.refresh:type_name -> parley.v1.TrialVerdict
+	240, // 323: parley.v1.SetNotify.settings:type_name -> parley.v1.NotifySettings
+	116, // 324: parley.v1.SetNotifyLevel.in:type_name -> parley.v1.Where
+	18,  // 325: parley.v1.SetNotifyLevel.level:type_name -> parley.v1.NotifyLevel
+	240, // 326: parley.v1.NotifyState.settings:type_name -> parley.v1.NotifySettings
+	249, // 327: parley.v1.NotifyState.levels:type_name -> parley.v1.ConversationLevel
+	18,  // 328: parley.v1.ConversationLevel.level:type_name -> parley.v1.NotifyLevel
+	251, // 329: parley.v1.WebPushStatus.services:type_name -> parley.v1.PushServiceStatus
+	116, // 330: parley.v1.RemoveMessage.in:type_name -> parley.v1.Where
+	116, // 331: parley.v1.ReportMessage.in:type_name -> parley.v1.Where
+	116, // 332: parley.v1.DismissReport.in:type_name -> parley.v1.Where
+	262, // 333: parley.v1.ErasedList.conversations:type_name -> parley.v1.ErasedSpan
+	19,  // 334: parley.v1.PreviewErasure.kind:type_name -> parley.v1.PreviewKind
+	226, // 335: parley.v1.ErasurePreview.files:type_name -> parley.v1.FileCount
+	267, // 336: parley.v1.ReportList.reports:type_name -> parley.v1.Report
+	92,  // 337: parley.v1.Report.hit:type_name -> parley.v1.Hit
+	270, // 338: parley.v1.ActionList.actions:type_name -> parley.v1.Action
+	272, // 339: parley.v1.ErasureStatus.old_directories:type_name -> parley.v1.OldDirectory
+	116, // 340: parley.v1.CreateHook.room:type_name -> parley.v1.Where
+	116, // 341: parley.v1.ListHooks.room:type_name -> parley.v1.Where
+	277, // 342: parley.v1.HookList.hooks:type_name -> parley.v1.Hook
+	291, // 343: parley.v1.Hook.refusal:type_name -> parley.v1.BotRefusal
+	115, // 344: parley.v1.Belongings.rooms:type_name -> parley.v1.RoomOverview
+	277, // 345: parley.v1.Belongings.hooks:type_name -> parley.v1.Hook
+	106, // 346: parley.v1.Belongings.invites:type_name -> parley.v1.OpenInvite
+	109, // 347: parley.v1.Belongings.devices:type_name -> parley.v1.Device
+	287, // 348: parley.v1.Belongings.reminders:type_name -> parley.v1.LeftReminder
+	286, // 349: parley.v1.Belongings.bot_items:type_name -> parley.v1.BotItems
+	106, // 350: parley.v1.Belongings.shared_invites:type_name -> parley.v1.OpenInvite
+	285, // 351: parley.v1.Belongings.at_risk:type_name -> parley.v1.Stop
+	285, // 352: parley.v1.StopList.stops:type_name -> parley.v1.Stop
+	106, // 353: parley.v1.Stop.invite:type_name -> parley.v1.OpenInvite
+	302, // 354: parley.v1.MailReply.trials:type_name -> parley.v1.MailTrial
+	313, // 355: parley.v1.MailReply.failures:type_name -> parley.v1.MailFailureList
+	314, // 356: parley.v1.MailFailureList.list:type_name -> parley.v1.MailFailure
+	317, // 357: parley.v1.Blocks.buttons:type_name -> parley.v1.Button
+	20,  // 358: parley.v1.Button.style:type_name -> parley.v1.ButtonStyle
+	325, // 359: parley.v1.Button.input:type_name -> parley.v1.Input
+	116, // 360: parley.v1.Interact.in:type_name -> parley.v1.Where
+	327, // 361: parley.v1.Interact.values:type_name -> parley.v1.Value
+	317, // 362: parley.v1.Interaction.button:type_name -> parley.v1.Button
+	331, // 363: parley.v1.Interaction.item:type_name -> parley.v1.PrivateItem
+	327, // 364: parley.v1.Interaction.values:type_name -> parley.v1.Value
+	321, // 365: parley.v1.SetSlashCommand.command:type_name -> parley.v1.SlashCommand
+	321, // 366: parley.v1.SlashCommandList.commands:type_name -> parley.v1.SlashCommand
+	21,  // 367: parley.v1.Input.kind:type_name -> parley.v1.InputKind
+	326, // 368: parley.v1.Input.options:type_name -> parley.v1.InputOption
+	331, // 369: parley.v1.PrivateList.items:type_name -> parley.v1.PrivateItem
+	22,  // 370: parley.v1.PrivateItem.kind:type_name -> parley.v1.PrivateKind
+	316, // 371: parley.v1.PrivateItem.blocks:type_name -> parley.v1.Blocks
+	332, // 372: parley.v1.PrivateItem.form:type_name -> parley.v1.Form
+	23,  // 373: parley.v1.PrivateItem.state:type_name -> parley.v1.FormState
+	333, // 374: parley.v1.Form.fields:type_name -> parley.v1.FormField
+	317, // 375: parley.v1.FormField.button:type_name -> parley.v1.Button
+	27,  // 376: parley.v1.Peers.Link:input_type -> parley.v1.PeerFrame
+	32,  // 377: parley.v1.Peers.Join:input_type -> parley.v1.JoinRequest
+	223, // 378: parley.v1.Peers.FetchFile:input_type -> parley.v1.FetchFileRequest
+	24,  // 379: parley.v1.Peers.Tunnel:input_type -> parley.v1.TunnelFrame
+	300, // 380: parley.v1.Peers.TestMail:input_type -> parley.v1.MailRequest
+	25,  // 381: parley.v1.Succession.Meet:input_type -> parley.v1.MeetRequest
+	60,  // 382: parley.v1.Chat.Session:input_type -> parley.v1.ClientFrame
+	172, // 383: parley.v1.Chat.Status:input_type -> parley.v1.StatusRequest
+	219, // 384: parley.v1.Files.Upload:input_type -> parley.v1.UploadPart
+	221, // 385: parley.v1.Files.Download:input_type -> parley.v1.DownloadRequest
+	185, // 386: parley.v1.Admin.Backup:input_type -> parley.v1.BackupRequest
+	185, // 387: parley.v1.Admin.BackUpNow:input_type -> parley.v1.BackupRequest
+	188, // 388: parley.v1.Admin.ReportTask:input_type -> parley.v1.Task
+	42,  // 389: parley.v1.Admin.Settings:input_type -> parley.v1.SettingsRequest
+	323, // 390: parley.v1.Admin.SlashCommands:input_type -> parley.v1.ListSlashCommands
+	45,  // 391: parley.v1.Admin.Accounts:input_type -> parley.v1.AccountsRequest
+	104, // 392: parley.v1.Admin.Invites:input_type -> parley.v1.ListInvites
+	107, // 393: parley.v1.Admin.Devices:input_type -> parley.v1.ListDevices
+	282, // 394: parley.v1.Admin.Belongings:input_type -> parley.v1.ListBelongings
+	113, // 395: parley.v1.Admin.Rooms:input_type -> parley.v1.ListAllRooms
+	190, // 396: parley.v1.Admin.Upgrade:input_type -> parley.v1.UpgradeRequest
+	41,  // 397: parley.v1.Admin.Operate:input_type -> parley.v1.OperatorCommand
+	34,  // 398: parley.v1.Admin.Change:input_type -> parley.v1.ChangeRequest
+	230, // 399: parley.v1.Admin.SurveyFiles:input_type -> parley.v1.SurveyFilesRequest
+	231, // 400: parley.v1.Admin.CheckFiles:input_type -> parley.v1.CheckFilesRequest
+	233, // 401: parley.v1.Admin.TryBucket:input_type -> parley.v1.TryBucketRequest
+	235, // 402: parley.v1.Admin.Outside:input_type -> parley.v1.OutsideRequest
+	177, // 403: parley.v1.Admin.RevokeDomain:input_type -> parley.v1.RevokeDomainRequest
+	237, // 404: parley.v1.Admin.Provider:input_type -> parley.v1.ProviderRequest
+	300, // 405: parley.v1.Admin.Mail:input_type -> parley.v1.MailRequest
+	263, // 406: parley.v1.Admin.Preview:input_type -> parley.v1.PreviewErasure
+	265, // 407: parley.v1.Admin.Reports:input_type -> parley.v1.ListReports
+	294, // 408: parley.v1.Admin.ImportSite:input_type -> parley.v1.ImportSiteRequest
+	298, // 409: parley.v1.Admin.ImportMessages:input_type -> parley.v1.ImportBatch
+	296, // 410: parley.v1.Admin.ReadImported:input_type -> parley.v1.ReadImportedRequest
+	219, // 411: parley.v1.Admin.UploadFile:input_type -> parley.v1.UploadPart
+	221, // 412: parley.v1.Admin.DownloadFile:input_type -> parley.v1.DownloadRequest
+	27,  // 413: parley.v1.Peers.Link:output_type -> parley.v1.PeerFrame
+	33,  // 414: parley.v1.Peers.Join:output_type -> parley.v1.JoinReply
+	224, // 415: parley.v1.Peers.FetchFile:output_type -> parley.v1.FilePart
+	24,  // 416: parley.v1.Peers.Tunnel:output_type -> parley.v1.TunnelFrame
+	302, // 417: parley.v1.Peers.TestMail:output_type -> parley.v1.MailTrial
+	26,  // 418: parley.v1.Succession.Meet:output_type -> parley.v1.MeetReply
+	157, // 419: parley.v1.Chat.Session:output_type -> parley.v1.ServerFrame
+	173, // 420: parley.v1.Chat.Status:output_type -> parley.v1.StatusReply
+	220, // 421: parley.v1.Files.Upload:output_type -> parley.v1.UploadReply
+	222, // 422: parley.v1.Files.Download:output_type -> parley.v1.DownloadPart
+	192, // 423: parley.v1.Admin.Backup:output_type -> parley.v1.BackupPart
+	186, // 424: parley.v1.Admin.BackUpNow:output_type -> parley.v1.BackUpNowReply
+	189, // 425: parley.v1.Admin.ReportTask:output_type -> parley.v1.ReportTaskReply
+	43,  // 426: parley.v1.Admin.Settings:output_type -> parley.v1.SettingsReply
+	324, // 427: parley.v1.Admin.SlashCommands:output_type -> parley.v1.SlashCommandList
+	46,  // 428: parley.v1.Admin.Accounts:output_type -> parley.v1.AccountsReply
+	105, // 429: parley.v1.Admin.Invites:output_type -> parley.v1.InviteList
+	162, // 430: parley.v1.Admin.Devices:output_type -> parley.v1.Reply
+	162, // 431: parley.v1.Admin.Belongings:output_type -> parley.v1.Reply
+	114, // 432: parley.v1.Admin.Rooms:output_type -> parley.v1.RoomList
+	191, // 433: parley.v1.Admin.Upgrade:output_type -> parley.v1.UpgradeReply
+	162, // 434: parley.v1.Admin.Operate:output_type -> parley.v1.Reply
+	31,  // 435: parley.v1.Admin.Change:output_type -> parley.v1.Roster
+	228, // 436: parley.v1.Admin.SurveyFiles:output_type -> parley.v1.FileSurvey
+	232, // 437: parley.v1.Admin.CheckFiles:output_type -> parley.v1.CheckedFile
+	234, // 438: parley.v1.Admin.TryBucket:output_type -> parley.v1.TryBucketReply
+	236, // 439: parley.v1.Admin.Outside:output_type -> parley.v1.OutsideReply
+	178, // 440: parley.v1.Admin.RevokeDomain:output_type -> parley.v1.RevokeDomainReply
+	238, // 441: parley.v1.Admin.Provider:output_type -> parley.v1.ProviderReply
+	301, // 442: parley.v1.Admin.Mail:output_type -> parley.v1.MailReply
+	162, // 443: parley.v1.Admin.Preview:output_type -> parley.v1.Reply
+	162, // 444: parley.v1.Admin.Reports:output_type -> parley.v1.Reply
+	295, // 445: parley.v1.Admin.ImportSite:output_type -> parley.v1.ImportSiteReply
+	162, // 446: parley.v1.Admin.ImportMessages:output_type -> parley.v1.Reply
+	297, // 447: parley.v1.Admin.ReadImported:output_type -> parley.v1.ReadImportedReply
+	220, // 448: parley.v1.Admin.UploadFile:output_type -> parley.v1.UploadReply
+	222, // 449: parley.v1.Admin.DownloadFile:output_type -> parley.v1.DownloadPart
+	413, // [413:450] is the sub-list for method output_type
+	376, // [376:413] is the sub-list for method input_type
+	376, // [376:376] is the sub-list for extension type_name
+	376, // [376:376] is the sub-list for extension extendee
+	0,   // [0:376] is the sub-list for field type_name
 }
 
 func init() { file_parley_proto_init() }
@@ -29103,14 +30270,16 @@ func file_parley_proto_init() {
 		(*Call_HandleInteraction)(nil),
 		(*Call_SetSlashCommand)(nil),
 		(*Call_ListSlashCommands)(nil),
+		(*Call_MarkPrivate)(nil),
+		(*Call_ListPrivate)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_parley_proto_rawDesc), len(file_parley_proto_rawDesc)),
-			NumEnums:      21,
-			NumMessages:   301,
+			NumEnums:      24,
+			NumMessages:   310,
 			NumExtensions: 0,
 			NumServices:   5,
 		},

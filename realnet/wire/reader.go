@@ -163,6 +163,8 @@ func (r *reader) reply() *Reply {
 			m.MailFailures = once(&in, m.MailFailures, &MailFailureList{})
 		case 1600<<3 | block:
 			m.SlashCommands = once(&in, m.SlashCommands, &SlashCommandList{})
+		case 1601<<3 | block:
+			m.PrivateItems = once(&in, m.PrivateItems, &PrivateList{})
 		default:
 			in.odd = true
 		}

@@ -39,6 +39,7 @@ func EncodeReply(r *replica.Reply, leader string) *Reply {
 	w.Choices = encodeChoices(r.Choices)
 	w.Emoji = encodeEmojiList(r.Emoji)
 	w.SlashCommands = EncodeSlashCommands(r.SlashCommands)
+	w.PrivateItems = encodePrivateList(r.PrivateItems)
 	w.Email = encodeEmailState(r.Email)
 	w.MailFailures = EncodeMailFailures(r.MailFailures)
 	w.Factors = encodeFactors(r.Factors)
@@ -105,6 +106,9 @@ func DecodeReply(w *Reply) (r replica.Reply, leader string, err error) {
 	}
 	if err == nil && w.SlashCommands != nil {
 		r.SlashCommands, err = DecodeSlashCommands(w.SlashCommands)
+	}
+	if err == nil && w.PrivateItems != nil {
+		r.PrivateItems, err = decodePrivateList(w.PrivateItems)
 	}
 	if err == nil && w.Thread != nil {
 		r.Thread, err = decodeThread(w.Thread)

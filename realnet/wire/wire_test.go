@@ -273,7 +273,8 @@ func TestFeedRoundTrip(t *testing.T) {
 		{Sub: 1, Pos: at, Erased: true},
 		{Sub: 1, Event: chat.Event{N: 5, Kind: chat.ReactionAddedEvent, Actor: 2, Emoji: "👍", NewMention: true, Date: 7}},
 		{Sub: 1, Event: chat.Event{N: 6, Kind: chat.InteractionEvent}, Interaction: &chat.Interaction{ID: 1, Date: 2, User: 3,
-			UserName: "a", Conversation: 4, Room: "#b", Seq: 5, Version: 6, Button: chat.Button{Value: "c"}, Command: "/d", Text: "e"}},
+			UserName: "a", Conversation: 4, Room: "#b", Seq: 5, Version: 6, Button: chat.Button{Value: "c"}, Command: "/d", Text: "e",
+			Thread: 7, Item: samplePrivateItem, Action: chat.FormSubmission, Values: chat.Values{nil, {"f", "g"}}.Encode()}},
 		{Sub: 1, Pos: at, UserGroupsChanged: true},
 		{Sub: 1, Room: "#ops", Event: chat.Event{Account: 1, N: 4, Kind: chat.ErasedEvent, Index: 5, Conversation: 3, From: 2, To: 2}},
 	}
@@ -320,6 +321,7 @@ func TestReplyRoundTrip(t *testing.T) {
 		{ID: 96, Email: &replica.EmailState{Address: "a@example.org", Pending: "b@example.org", FromSSO: true, Off: true,
 			Bounced: true, Available: true, Resets: true}},
 		{ID: 1600, SlashCommands: &replica.SlashCommandList{Commands: []chat.SlashCommand{{Name: "/a", Description: "b", Hint: "c", Bot: "d"}}}},
+		{ID: 1602, PrivateItems: &replica.PrivateList{Items: []chat.PrivateItem{samplePrivateItem}}},
 		{ID: 1601, Thread: &replica.Thread{Messages: []chat.Message{{Body: "a", Blocks: chat.Blocks{JSON: "[]", Buttons: []chat.Button{{
 			BlockID: "b", ActionID: "c", Label: "d", Value: "e", URL: "https://f.example", Style: chat.DangerButton,
 			Confirm: chat.Confirmation{Title: "g", Text: "h", Yes: "i", No: "j"},
@@ -584,3 +586,16 @@ func TestHostileEntries(t *testing.T) {
 		}
 	}
 }
+
+var sampleMenu = chat.Button{Label: "a", Style: chat.UnavailableControl, Input: chat.Input{Kind: chat.SelectInput,
+	Multiple: true, Options: []chat.InputOption{{Label: "b", Value: "c", Description: "d", Group: "e"}},
+	Initial: []string{"c"}, Placeholder: "f", MinLength: 1, MaxLength: 2, Min: "3", Max: "4", Type: "g"}.Encode()}
+
+// samplePrivateItem has every field of every kind of item.
+var samplePrivateItem = chat.PrivateItem{ID: 1, Kind: chat.PrivateForm, Version: 2, Bot: 3, BotName: "a", Date: 4,
+	Conversation: 5, Thread: 6, After: 7, Text: "b", Blocks: chat.Blocks{Buttons: []chat.Button{sampleMenu}}.Encode(),
+	Seen: true, Trigger: 8, State: chat.FormSubmitted, Submission: 9,
+	Form: chat.Form{Title: "c", Submit: "d", Close: "e", JSON: "{}", ExternalID: "f", NotifyOnClose: true, ClearOnClose: true,
+		Root: 10, Below: 11, Fields: []chat.FormField{
+			{Text: "g"}, {Button: sampleMenu, Hint: "h", Required: true, Sends: true, Error: "i"},
+		}}.Encode()}

@@ -169,6 +169,9 @@ func (w *writer) reply(m *Reply) {
 	if m.SlashCommands != nil {
 		w.rare(1600, m.SlashCommands)
 	}
+	if m.PrivateItems != nil {
+		w.rare(1601, m.PrivateItems)
+	}
 	w.close(at)
 }
 

@@ -37,8 +37,9 @@
 //	socket_feed.go       following the bot's feed
 //	events.go            the events sent over a socket
 //	socket_envelopes.go  sending, acknowledging and retrying envelopes
-//	interactions.go      button clicks and slash commands
-//	responses.go         responses to them
+//	interactions.go      clicks, slash commands and submissions
+//	responses.go         responses to them, and private replies
+//	views.go             modals
 //	hooks.go             incoming webhooks
 //	hook_payload.go      webhook payloads
 package webapi
@@ -54,6 +55,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"sync"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -95,6 +97,8 @@ type API struct {
 	// convertSlot admits one large payload at a time, which limits conversion to one CPU and one request's memory.
 	convertSlot chan struct{}
 	chunkDates  dateCache
+	// pendingAcks maps a channel that is closed once an acknowledgement's response is stored to its bot's token hash.
+	pendingAcks sync.Map
 }
 
 // New returns the Web API for a running server.
@@ -134,7 +138,6 @@ type apiCall struct {
 
 	warnings    []warning
 	isScheduled bool // the message is scheduled, so its mentions can't be resolved yet
-	isAck       bool // the arguments are the payload of an acknowledgement, which need not contain a message
 
 	fullText     string      // the text of a message that is too long
 	fullTextFile chat.FileID // the upload that contains fullText, or 0
@@ -145,6 +148,7 @@ type apiCall struct {
 	maxBody         int
 	maxPageMessages int // the cluster's page-messages setting
 	options         chat.BotOptions
+	hasPrivateItems bool // the feature level allows private replies, menus and modals
 	// caughtUp is set once this server has applied every write that was acknowledged before the request.
 	caughtUp bool
 }
@@ -303,6 +307,7 @@ func (c *apiCall) withViewAt(current bool, read func(botView)) error {
 		c.botName = m.Chat().ShownName(bot)
 		c.maxBody = m.Settings().MaxBody
 		c.caughtUp = c.caughtUp || current
+		c.hasPrivateItems = m.Chat().Level() >= chat.LevelPrivateItems
 		c.maxPageMessages = m.Settings().PageMessages
 		c.options = m.Chat().Bots().Options(bot)
 		read(botView{m.Chat(), m.Sessions(), c.API, bot, c.options})

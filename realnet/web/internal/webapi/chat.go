@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"parley/core/chat"
 	"parley/core/replica"
@@ -167,49 +168,70 @@ func (c *apiCall) postMessage() (object, error) {
 	return object{"channel": c.channelID(d.in), "ts": ts, "message": message}, nil
 }
 
-// postEphemeral implements chat.postEphemeral as a direct message that names the room, so no special visibility rule is
-// needed.
 func (c *apiCall) postEphemeral() (object, error) {
-	to, from, err := c.ephemeralRecipient()
-	r, err := c.postPrivately(c.userID(to.UID), from, err)
+	reply, from, err := c.ephemeralRecipient()
+	r, err := c.postPrivately(reply, from, err)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := c.storedMessageResponse(r.Result)
-	return object{"message_ts": stored["ts"]}, err
+	if r.Result.Conversation != 0 { // it is a direct message
+		stored, err := c.storedMessageResponse(r.Result)
+		return object{"message_ts": stored["ts"]}, err
+	}
+	var item chat.PrivateItem
+	err = c.withView(func(v botView) { item, _ = v.state.PrivateItems().Of(v.bot, uint64(r.Pos.Index)) })
+	return object{"message_ts": tsOf(cmp.Or(item.Date, time.Now().UnixMilli()), uint64(r.Pos.Index))}, err
 }
 
-// postPrivately sends the call's content to a user as a direct message. from names the conversation that the message is
-// about, or is empty. See submit for refusal.
-func (c *apiCall) postPrivately(userID, from string, refusal error) (replica.Reply, error) {
+// postPrivately completes a private reply with the call's content, and shows it. It sends a direct message instead if the
+// reply needs an attachment or has no place, or the feature level is too low. from names the conversation that such a
+// message is about, or is empty. See submit for refusal.
+func (c *apiCall) postPrivately(reply chat.Respond, from string, refusal error) (replica.Reply, error) {
+	if refusal == nil && c.hasPrivateItems && reply.In != 0 && len(c.args.fileReferences()) == 0 {
+		if text, err := c.convertContent(c.args); err == nil && len(text.Text) <= c.maxBody {
+			reply.Body = text.Text
+			reply.Blocks = c.encodeBlocks(text.Blocks)
+			r, err := c.submit(c.idempotencyKey(), reply, nil)
+			if err == nil || !isPermanent(err) || chat.Code(r.Code) == chat.Empty {
+				return r, err
+			}
+		}
+	}
 	heading := ""
 	if from != "" {
 		heading = fmt.Sprintf("Only for you, from %s:", from)
 	}
 	var d apiDraft
 	if refusal == nil {
-		d, refusal = c.draftOfCall(userID, "", heading)
+		d, refusal = c.draftOfCall(c.userID(reply.User), "", heading)
 	}
 	return c.submitPost(c.idempotencyKey(), d.post(), refusal)
 }
 
-func (c *apiCall) ephemeralRecipient() (to chat.Person, from string, err error) {
+func (c *apiCall) ephemeralRecipient() (reply chat.Respond, from string, err error) {
 	in, err := c.writableChannel(c.args["channel"])
 	if err != nil {
-		return to, "", err
+		return reply, "", err
 	}
+	var to chat.Person
 	var found bool
 	err = c.withView(func(v botView) {
 		to, found = v.findAccount(v.resolveIDs(c.args["user"])[0])
 		found = found && v.isMember(to.UID, in)
 	})
 	if !found {
-		return to, "", cmp.Or(err, slackError("user_not_in_channel", ""))
+		return reply, "", cmp.Or(err, slackError("user_not_in_channel", ""))
 	}
 	if in.Partner == 0 {
 		from = in.Name
 	}
-	return to, from, nil
+	var root chat.Message
+	if thread := c.args["thread_ts"]; thread != "" && c.hasPrivateItems {
+		root, err = c.threadRoot(in, thread)
+	} else if thread != "" {
+		c.warn("argument_ignored", "Parley ignores the argument thread_ts here until the cluster is upgraded")
+	}
+	return chat.Respond{User: to.UID, In: in.ID, Thread: root.Seq}, from, err
 }
 
 // writableChannel finds a conversation that is not archived, and of which the bot is a member.

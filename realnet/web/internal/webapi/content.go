@@ -14,7 +14,7 @@ import (
 
 // These warning codes are used by both the Web API and webhooks.
 const (
-	partsLeftOut     = "parts_left_out" // unsupported elements, such as menus, were dropped
+	partsLeftOut     = "parts_left_out" // unsupported elements, such as external menus, were dropped
 	messageTruncated = "message_truncated"
 	noSuchSubteam    = "no_such_subteam" // <!subteam^ID> matches no user group
 	// mentionMissed means that a mentioned user group is empty, or that one of its members is suspended or not in the
@@ -80,13 +80,20 @@ var controlMethods = []string{"chat.postMessage", "chat.postEphemeral", "chat.up
 // from the call's own arguments.
 func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error) {
 	keepsControls := slices.Contains(controlMethods, c.method)
+	keepsMenus := c.hasPrivateItems
 	ids := newSlackIDs()
 	size := len(args["text"]) + len(args["blocks"]) + len(args["attachments"]) + len(args["markdown_text"])
 	convert := func() error {
 		content, err := args.content()
 		content.KeepsControls = keepsControls
 		content.IsUnformatted = isOff(c.args["mrkdwn"])
+		content.KeepsMenus = keepsMenus
 		text = postOf(content, c.hasMentionsOff(), ids.names())
+		if keepsMenus && (chat.Blocks{Buttons: text.Blocks.Buttons}).Check() != nil { // the buttons alone may fit
+			keepsMenus = false
+			content.KeepsMenus = false
+			text = postOf(content, c.hasMentionsOff(), ids.names())
+		}
 		if exceeded := (chat.Blocks{Buttons: text.Blocks.Buttons}).Check(); exceeded != nil {
 			c.warnOfLostControls(exceeded)
 			keepsControls = false
@@ -153,8 +160,8 @@ func (c *apiCall) encodeBlocks(blocks chat.Blocks) chat.EncodedBlocks {
 		c.warn(blocksNotStored, "the buttons work, but clicks and reads omit the message's blocks: "+exceeded.Error())
 	}
 	for _, b := range blocks.Buttons {
-		if b.Style == chat.UnavailableControl {
-			c.warn(partsLeftOut, "Parley shows controls other than buttons as unavailable")
+		if b.Style == chat.UnavailableControl && b.Input == "" {
+			c.warn(partsLeftOut, "Parley shows a control as unavailable, because of its type or size")
 		}
 	}
 	return blocks.Encode()
@@ -234,6 +241,7 @@ func (c *apiCall) mergeUnchangedControls(m chat.Message, parts textParts, contro
 	if !keepsBlocks && !keepsAttachments {
 		return controls
 	}
+	merged.KeepsMenus = c.hasPrivateItems
 	return merged.Controls(slack.Names{})
 }
 

@@ -55,9 +55,15 @@ func keyOfChange(s *chat.State, token chat.InviteHash, c hookformat.Change) chat
 	}
 }
 
-// retryFingerprint returns the parts of a Send or Schedule command that stay the same when the call is retried. Files are
+// retryFingerprint returns the parts of a new message that stay the same when the call is retried. Files are
 // left out, because only the first attempt attaches them. sends is false for other commands.
 func (args apiArguments) retryFingerprint(cmd chat.Command) (send chat.Send, sends bool) {
+	switch c := cmd.(type) {
+	case chat.Respond:
+		return chat.Send{To: fmt.Sprint(c.User, c.In), ReplyTo: c.Thread, Body: c.Body, Blocks: c.Blocks}, c.Item == 0
+	case chat.RespondPublicly:
+		return chat.Send{To: fmt.Sprint(c.In), ReplyTo: c.Thread, Body: c.Body}, c.EchoOf == 0
+	}
 	send, sends = cmd.(chat.Send)
 	later, schedules := cmd.(chat.Schedule)
 	if !sends && !schedules {

@@ -1,6 +1,6 @@
 package webapi
 
-// This file sends button clicks and slash commands over Socket Mode.
+// This file sends clicks, slash commands and the submissions of forms over Socket Mode.
 //
 // Their envelopes bypass package redelivery, because they must never be repeated and Bolt doesn't acknowledge those for
 // which it has no listener. Instead, the socket claims the interaction in the cluster before it sends the envelope. The
@@ -30,7 +30,9 @@ const claimPongTimeout = 2 * time.Second
 // sentInteraction is an interaction whose envelope the bot hasn't acknowledged.
 type sentInteraction struct {
 	id     uint64
-	origin responseOrigin
+	origin responseOrigin // zero for an interaction with a form
+	action chat.FormAction
+	typed  string // a slash command with its text
 	sent   time.Time
 }
 
@@ -72,7 +74,7 @@ func (s *socketFeed) sendInteraction(in *chat.Interaction) error {
 	envelope["envelope_id"] = id
 	s.interactionsMu.Lock()
 	maps.DeleteFunc(s.interactions, func(_ string, old sentInteraction) bool { return time.Since(old.sent) > ackLifetime })
-	s.interactions[id] = sentInteraction{in.ID, origin, time.Now()}
+	s.interactions[id] = sentInteraction{in.ID, origin, in.Action, strings.TrimSpace(in.Command + " " + in.Text), time.Now()}
 	s.interactionsMu.Unlock()
 	return s.write(s.r.Context(), envelope)
 }
@@ -93,52 +95,92 @@ func (s *botSocket) acknowledgeInteraction(envelope string, payload json.RawMess
 	if !found {
 		return false
 	}
+	done := make(chan struct{})
+	if len(payload) > len("null") {
+		s.api.pendingAcks.Store(done, s.hash)
+	}
 	// The commits must not delay reading pongs, and must complete even if the bot disconnects right away.
 	s.running.Go(func() {
 		c, end := s.api.newCall(s.r.WithContext(context.WithoutCancel(s.r.Context())), s.hash)
 		defer end()
+		defer close(done)
+		defer s.api.pendingAcks.Delete(done)
 		c.heldBytes.Add(len(payload))
+		if sent.action == chat.FormSubmission {
+			c.answerSubmission(sent.id, payload)
+			return
+		}
 		// If the response is lost, withhold the acknowledgement so that the user is told.
-		if c.respondWithAck(sent.origin, payload) == nil {
+		if err := c.respondWithAck(sent, payload); err == nil || err == errOnlyPrivate {
 			_ = c.handleInteraction(sent.id, chat.AcknowledgeInteraction) // after a failure, the user is told too
 		}
 	})
 	return true
 }
 
+// awaitAcks waits until this server has stored the responses in the bot's acknowledgements. A bot typically acknowledges
+// with "Working…" and then replaces that, but it can't know when its acknowledgement has taken effect.
+func (c *apiCall) awaitAcks() {
+	for done, hash := range c.pendingAcks.Range {
+		if hash == c.tokenHash {
+			select {
+			case <-done.(chan struct{}):
+			case <-c.ctx.Done():
+			}
+		}
+	}
+}
+
 // interactionEnvelope returns the envelope of an interaction, without its ID. Bolt recognises payloads by their keys,
-// so that of a click must have no top-level event, command or name.
+// so only that of a slash command may have a top-level event, command or name.
 func (c *apiCall) interactionEnvelope(in *chat.Interaction) (envelope object, origin responseOrigin, _ error) {
 	var channel apiChannel
-	err := c.withView(func(v botView) { channel = v.channelOfInteraction(in) })
+	err := c.withView(func(v botView) { origin, channel = v.originOf(in) })
 	if err != nil {
 		return nil, origin, err
 	}
-	origin = responseOrigin{Interaction: in.ID, Channel: c.channelID(channel), User: c.userID(in.User)}
-	if channel.Partner == 0 {
-		origin.Name = channel.Name
+	kind := "interactive"
+	var payload object
+	switch {
+	case in.Command != "":
+		kind = "slash_commands"
+		payload = c.commandPayload(in, channel)
+	case in.Item.Kind == chat.PrivateForm:
+		origin = responseOrigin{}
+		payload, err = c.viewPayload(in)
+	default:
+		payload, err = c.clickPayload(in, channel, &origin)
 	}
-	kind := "slash_commands"
-	payload := c.commandPayload(in, channel)
-	if in.Seq != 0 {
-		m, err := c.messageAt(channel, in.Seq)
-		if err == nil && m.Version() != in.Version {
-			err = errMessageChanged
-		}
-		if err == nil {
-			payload, err = c.clickPayload(in, channel, m)
-		}
-		if err != nil {
-			return nil, origin, err
-		}
-		kind = "interactive"
-		origin.Message = tsOf(m.Date, m.Seq)
+	if err != nil {
+		return nil, origin, err
+	}
+	if in.Command == "" {
+		payload["team"] = object{"id": c.teamID(), "domain": c.teamDomain()}
+		payload["user"] = object{"id": c.userID(in.User), "username": in.UserName, "name": in.UserName, "team_id": c.teamID()}
+	}
+	if origin.Interaction != 0 {
+		payload["response_url"] = c.responseURL(origin)
+	}
+	if in.Action <= chat.FormSubmission {
+		payload["trigger_id"] = c.triggerID(in.ID)
 	}
 	payload["api_app_id"] = c.appID()
 	payload["is_enterprise_install"] = false
-	payload["trigger_id"] = tsOf(in.Date, in.ID)
-	payload["response_url"] = c.ticketURL(ResponsePath, apiTicket{Origin: &origin}, responseLifetime)
 	return object{"type": kind, "accepts_response_payload": true, "payload": payload}, origin, nil
+}
+
+// originOf returns where an interaction happened, apart from the message that was clicked.
+func (v botView) originOf(in *chat.Interaction) (responseOrigin, apiChannel) {
+	channel := v.channelOfInteraction(in)
+	origin := responseOrigin{Interaction: in.ID, Channel: v.api.channelID(channel), User: v.api.userID(in.User),
+		Thread: in.Thread, IsHidden: channel.ID != in.Conversation}
+	if channel.Partner == 0 {
+		origin.Name = channel.Name
+	}
+	if in.Conversation != 0 {
+		origin.Place = v.api.exportIDs.ID('C', uint64(in.Conversation))
+	}
+	return origin, channel
 }
 
 // channelOfInteraction returns the conversation in which an interaction happened. A slash command may come from one
@@ -169,28 +211,67 @@ func (c *apiCall) commandPayload(in *chat.Interaction, channel apiChannel) objec
 	}
 }
 
-func (c *apiCall) clickPayload(in *chat.Interaction, channel apiChannel, m chat.Message) (object, error) {
+// clickPayload returns the payload for a click on a message or private reply, and adds that to the origin. As in Slack,
+// the payload doesn't contain a private reply.
+func (c *apiCall) clickPayload(in *chat.Interaction, channel apiChannel, origin *responseOrigin) (object, error) {
+	container := object{"type": "message", "channel_id": c.channelID(channel), "is_ephemeral": in.Seq == 0,
+		"message_ts": tsOf(in.Item.Date, in.Item.ID)}
+	payload := object{"channel": object{"id": c.channelID(channel), "name": channel.slackName()}}
+	controls := in.Item.Buttons()
+	if in.Seq == 0 {
+		origin.Item = in.Item.ID
+		if root, err := c.threadOfReply(in, channel); err == nil {
+			container["thread_ts"] = tsOf(root.Date, root.Seq)
+		}
+	} else {
+		m, shown, err := c.clickedMessage(in, channel)
+		if err != nil {
+			return nil, err
+		}
+		controls = m.Buttons()
+		origin.Message = shown.TS
+		payload["message"] = shown
+		container["message_ts"] = shown.TS
+		if shown.ThreadTS != "" {
+			container["thread_ts"] = shown.ThreadTS
+		}
+	}
+	values, err := c.formatValues(in, chat.FieldsOf(controls))
+	maps.Copy(payload, actionPayload(in, values, container))
+	payload["state"] = object{"values": values}
+	return payload, err
+}
+
+// threadOfReply returns the first message of the thread that a private reply is in, if the bot can read it.
+func (c *apiCall) threadOfReply(in *chat.Interaction, channel apiChannel) (chat.Message, error) {
+	if in.Thread == 0 || channel.ID != in.Conversation {
+		return chat.Message{}, errNoMessage
+	}
+	return c.messageAt(channel, in.Thread)
+}
+
+func (c *apiCall) clickedMessage(in *chat.Interaction, channel apiChannel) (m chat.Message, _ apiMessage, err error) {
+	if m, err = c.messageAt(channel, in.Seq); err != nil || m.Version() != in.Version {
+		return m, apiMessage{}, cmp.Or(err, errMessageChanged)
+	}
 	shown, err := c.formatMessages(channel, m)
 	if err != nil {
-		return nil, err
+		return m, apiMessage{}, err
 	}
-	action := object{"type": "button", "action_ts": tsOf(in.Date, in.ID),
-		"block_id":  cmp.Or(in.Button.BlockID, "buttons"),
-		"action_id": cmp.Or(in.Button.ActionID, in.Button.Label),
-		"text":      object{"type": "plain_text", "text": in.Button.Label}}
-	if in.Button.Value != "" {
-		action["value"] = in.Button.Value
+	return m, shown[0], nil
+}
+
+// actionPayload returns the fields that every block_actions payload has. values is the result of formatValues.
+func actionPayload(in *chat.Interaction, values, container object) object {
+	b := in.Button
+	action := object{"type": "button", "text": object{"type": "plain_text", "text": b.Label}}
+	if block, _ := values[b.BlockID].(object); b.Input != "" {
+		action = maps.Clone(block[b.ActionID].(object))
+	} else if b.Value != "" {
+		action["value"] = b.Value
 	}
-	container := object{"type": "message", "channel_id": c.channelID(channel), "message_ts": shown[0].TS,
-		"is_ephemeral": false}
-	if shown[0].ThreadTS != "" {
-		container["thread_ts"] = shown[0].ThreadTS
-	}
-	return object{
-		"type": "block_actions", "actions": []object{action}, "container": container, "message": shown[0],
-		"team":    object{"id": c.teamID(), "domain": c.teamDomain()},
-		"user":    object{"id": c.userID(in.User), "username": in.UserName, "name": in.UserName, "team_id": c.teamID()},
-		"channel": object{"id": c.channelID(channel), "name": channel.slackName()},
-		"state":   object{"values": object{}},
-	}, nil
+	action["action_ts"] = tsOf(in.Date, in.ID)
+	action["block_id"] = cmp.Or(b.BlockID, "buttons")
+	action["action_id"] = cmp.Or(b.ActionID, b.Label)
+	return object{"type": "block_actions", "actions": []object{action}, "container": container}
 }

@@ -21,6 +21,7 @@ type handler func(*apiCall) (object, error)
 const (
 	contentArgs = " text markdown_text blocks attachments"
 	parsingArgs = " link_names parse mrkdwn"
+	triggerArgs = " view trigger_id interactivity_pointer"
 	pagingArgs  = " limit cursor"
 	rangeArgs   = " channel oldest latest inclusive" + pagingArgs
 
@@ -35,7 +36,7 @@ var apiMethods = map[string]apiMethod{
 	"apps.connections.open": {(*apiCall).openConnection, ""},
 
 	"chat.postMessage":   {(*apiCall).postMessage, "channel thread_ts reply_broadcast" + contentArgs + parsingArgs},
-	"chat.postEphemeral": {(*apiCall).postEphemeral, "channel user" + contentArgs + parsingArgs},
+	"chat.postEphemeral": {(*apiCall).postEphemeral, "channel user thread_ts" + contentArgs + parsingArgs},
 	"chat.update":        {(*apiCall).updateMessage, "channel ts" + contentArgs + parsingArgs},
 	"chat.delete":        {(*apiCall).deleteMessage, "channel ts"},
 	"chat.getPermalink":  {(*apiCall).permalink, "channel message_ts"},
@@ -54,6 +55,10 @@ var apiMethods = map[string]apiMethod{
 		"channel timestamp"},
 	"pins.remove": {func(c *apiCall) (object, error) { return c.pin(true) },
 		"channel timestamp"},
+
+	"views.open":   {func(c *apiCall) (object, error) { return c.addView(chat.OpenForm) }, triggerArgs},
+	"views.push":   {func(c *apiCall) (object, error) { return c.addView(chat.PushForm) }, triggerArgs},
+	"views.update": {(*apiCall).updateView, "view view_id external_id hash"},
 
 	"search.messages": {(*apiCall).searchMessages, "query count page cursor sort sort_dir"},
 
