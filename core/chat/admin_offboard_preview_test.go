@@ -327,6 +327,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "scheduled_news")     // see TestBotHolderLearnsOfAFailure
 	delete(byName, "scheduled_leap")     // see TestRewindAfterAClockJump
 	delete(byName, "interaction")        // see TestClickEndsWithAccess
+	delete(byName, "private_item")       // see TestPrivateItemsEnd
 	delete(byName, "slash_command")      // see TestBlocksAreErased, as for the next
 	delete(byName, "bot_backlog")
 	delete(byName, "guest_inviter") // see TestInviteArrivalEndsWithAccount, as for the next

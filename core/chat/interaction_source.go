@@ -44,7 +44,7 @@ func (in *Interaction) payloadFields(v *codec.Visitor) {
 	if in.Button.Input != "" || in.Values != "" || in.Item.ID != 0 || len(v.In.Rest) > 0 {
 		v.Text(&in.Button.Input)
 		v.Text(&in.Values)
-		in.Item.fields(v)
+		in.Item.fieldsForBot(v)
 	}
 }
 

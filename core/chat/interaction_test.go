@@ -46,10 +46,15 @@ func (w *approver) handle(id uint64, step InteractionStep) Code {
 	return w.do(dev("digest"), HandleInteraction{id, step}).Code
 }
 
-// expire lets all interactions expire, and returns the notices for a user.
+// expire lets all interactions expire, and returns the notice for a user.
 func (w *approver) expire(name string) string {
 	w.at.Time += interactionRetentionNs
 	w.internal(ExpireInteractions{})
+	for _, item := range w.s.privateItems.For(w.uid(name)) {
+		if item.Kind == PrivateNotice {
+			return item.Text
+		}
+	}
 	w.internal(TellWriter{w.uid(name)})
 	if w.out.Message == nil {
 		return ""

@@ -70,13 +70,11 @@ func (p *PrivateItem) Buttons() []Button {
 // Bytes returns the size of the item's content.
 func (p *PrivateItem) Bytes() int { return len(p.Text) + len(p.Blocks) + len(p.Form) }
 
-func (p *PrivateItem) fields(v *codec.Visitor) {
-	v.Number(&p.ID, &p.Version, &p.Thread, &p.After, &p.Trigger, &p.Submission)
+// fieldsForBot visits the fields that an Interaction includes.
+func (p *PrivateItem) fieldsForBot(v *codec.Visitor) {
+	v.Number(&p.ID, &p.Version)
 	v.Byte(&p.Kind)
-	v.Number(&p.Bot)
 	v.Signed(&p.Date)
-	v.Number(&p.Conversation)
-	v.Text(&p.Text)
 	v.Text(&p.Blocks)
 	v.Text(&p.Form)
 }

@@ -133,11 +133,16 @@ func (c RespondPublicly) AsSend(s *State) Send {
 	if code != OK || c.In == 0 {
 		return Send{}
 	}
-	send := Send{To: sum.Name, Body: c.Body, ReplyTo: c.Thread}
-	if c.Thread != 0 {
-		send.Placement = InThread
-	}
+	send := c.message()
+	send.To = sum.Name
 	return send
+}
+
+func (c RespondPublicly) message() Send {
+	if c.Thread == 0 {
+		return Send{Body: c.Body}
+	}
+	return Send{Body: c.Body, ReplyTo: c.Thread, Placement: InThread}
 }
 
 func (c RespondPublicly) apply(s *State, x execution) {
@@ -172,7 +177,7 @@ func (c RespondPublicly) post(s *State, x execution, bot *account, r *room) {
 	if x.out.Result.Code != OK {
 		return
 	}
-	s.postToRoom(x.at, r, bot, Message{Body: c.Body, ReplyTo: c.Thread, Placement: c.AsSend(s).Placement}, x.out)
+	s.postToRoom(x.at, r, bot, Message{Body: c.Body, ReplyTo: c.Thread, Placement: c.message().Placement}, x.out)
 	s.recordMentions(x.at, r, bot, x.out)
 	if root != nil {
 		x.device = &device{owner: bot}

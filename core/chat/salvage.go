@@ -36,6 +36,8 @@ func LoggedMessageOf(cmd Command, dev DeviceID, time, date int64) (LoggedMessage
 			return LoggedMessageOf(c.InnerCommand(), dev, time, c.Date)
 		}
 		return LoggedMessage{dev, Send{Body: c.Body}, time, c.Date}, true
+	case RespondPublicly:
+		return LoggedMessage{dev, c.message(), time, date}, true
 	case ImportMessage:
 		// In an import update, Root and Quote count only imported messages, so they cannot serve as sequence numbers.
 		if c.Late.Update != 0 {

@@ -257,12 +257,13 @@ func (s *swarm) approvalScenario(name string) {
 	s.skipToInteractionDeadline()
 }
 
-// maybeRunApproval runs approvalScenario in a third of the runs, because random actions rarely reach an interaction's
-// deadline.
+// maybeRunApproval runs approvalScenario and incidentScenario in a third of the runs, because random actions rarely
+// reach an interaction's deadline.
 func (s *swarm) maybeRunApproval() {
 	if c := s.jobs.fuzzer; c.beginSegment("swarm approval", 0) && c.oneIn(3) && s.createEpisodeTarget() {
 		s.inviteButtonBot()
 		pick(c, s.reactForBot, s.mentionBotByEdit, s.openSocket, s.postFile)()
 		s.approvalScenario(s.user)
+		s.incidentScenario(s.user)
 	}
 }

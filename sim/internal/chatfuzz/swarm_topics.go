@@ -13,7 +13,7 @@ import (
 // errors to WantedErrors. A new feature gets its own topic.
 func (s *swarm) topics() []topic {
 	return slices.Concat(s.conversationTopics(), s.personalTopics(), s.administrationTopics(), s.signInTopics(),
-		[]topic{s.interactionTopic(), s.inviteRoomsTopic(), s.keywordTopic()})
+		[]topic{s.interactionTopic(), s.formTopic(), s.inviteRoomsTopic(), s.keywordTopic()})
 }
 
 func (s *swarm) conversationTopics() []topic {

@@ -251,11 +251,16 @@ func (m *Model) pin(e *Entry, by *Account, c chat.Pin) chat.Result {
 
 // reply sends a message into a thread.
 func (m *Model) reply(e *Entry, by *Account, c chat.Send) chat.Result {
-	s, r := m.beginThreadChange(e, by, chat.Where{Name: c.To}, c.ReplyTo)
+	return m.replyWith(e, by, by, c, func() chat.Result { return m.send(e, by, c) })
+}
+
+// replyWith adds the message that post sends for its author (by) to a thread that reader can read.
+func (m *Model) replyWith(e *Entry, reader, by *Account, c chat.Send, post func() chat.Result) chat.Result {
+	s, r := m.beginThreadChange(e, reader, chat.Where{Name: c.To}, c.ReplyTo)
 	if r.Code != chat.OK {
 		return r
 	}
-	if r = m.send(e, by, c); r.Code != chat.OK {
+	if r = post(); r.Code != chat.OK {
 		return r
 	}
 	if len(s.replies) == 0 {

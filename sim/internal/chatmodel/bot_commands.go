@@ -39,6 +39,8 @@ func allowedInPost(cmd chat.Command) bool {
 	switch c := cmd.(type) {
 	case chat.Send, chat.Edit, chat.Unsend, chat.React, chat.Pin, chat.ChangeUserGroup, chat.HandleInteraction:
 		return true
+	case chat.Respond, chat.RespondPublicly, chat.ChangeForm:
+		return true
 	case chat.Schedule:
 		return c.Kind == chat.ScheduledMessage
 	case chat.ChangeScheduled, chat.ManageScheduled:

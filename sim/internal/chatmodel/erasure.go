@@ -172,6 +172,9 @@ func (m *Model) removeRoom(v *Conversation) {
 	for _, member := range v.Members {
 		m.removeMember(member, true)
 	}
+	m.discardItems(func(_ *PrivateItem, item chat.PrivateItem) bool {
+		return item.Conversation == v.ID && item.Kind != chat.PrivateForm
+	})
 	v.deletedAt = m.stamp.Index
 	m.endHooks(func(p *Integration) bool { return p.Room == v })
 	m.eraseThrough(v, v.Last())

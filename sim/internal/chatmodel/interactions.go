@@ -28,7 +28,14 @@ type Interaction struct {
 	date    int64
 	in      *Conversation // nil if the conversation had no messages
 	button  chat.Button
+	thread  uint64
+	item    chat.PrivateItem // the parts of a private reply or form that the bot receives
+	action  chat.FormAction
+	values  chat.EncodedValues
 
+	badField     uint64 // the index of the value that made the interaction fail
+	openedForm   uint64
+	withdrawnAt  uint64 // log index at which its private reply was replaced or deleted
 	claimedAt    uint64 // log index of the successful claim
 	acknowledged bool
 }
@@ -51,7 +58,11 @@ func (in *Interaction) isLate(at chat.Stamp) bool {
 // isWaiting reports whether the interaction may be claimed at a log position, apart from its age.
 func (in *Interaction) isWaiting(pos uint64) bool {
 	isClaimed := in.Claimed() && in.claimedAt <= pos
-	if !in.has(pos) || isClaimed || !in.User.has(pos) || in.User.suspended.at(pos) {
+	isWithdrawn := in.withdrawnAt != 0 && in.withdrawnAt <= pos
+	if isClaimed || isWithdrawn {
+		return false
+	}
+	if !in.has(pos) || !in.User.has(pos) || in.User.suspended.at(pos) {
 		return false
 	}
 	if in.in == nil {
@@ -72,32 +83,55 @@ func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
 	in := &Interaction{logRange: logRange{since: m.stamp.Index}, User: by, Time: m.stamp.Time, command: c,
 		date: min(c.Date, m.stamp.Date)}
 	code := m.locateInteraction(in)
-	same := firstMatch(m.Interactions(), func(old *Interaction) bool {
-		o := old.command
-		return old.User == by && old.in == in.in && [...]uint64{o.Seq, o.Version, o.Button} == [...]uint64{c.Seq, c.Version, c.Button}
-	})
+	same := m.repeatedClick(in)
 	switch {
 	case code != chat.OK:
-	case c.Seq == 0:
-		code = m.findSlashCommand(in)
 	case same != nil && !same.Claimed() && same.isLate(m.stamp):
 		code = chat.InteractionExpired
 	case same != nil:
 		m.observer.RecordMark(coverage.ClickRepeated)
 		return chat.Result{UID: same.Bot.UID, Label: same.Bot.displayedName(Now), Cursor: same.ID()}
+	case c.Item != 0:
+		code = m.useItem(in)
+	case c.Seq == 0:
+		code = m.findSlashCommand(in)
 	default:
 		code = m.findButton(e, in)
 	}
 	if code == chat.OK {
 		code = m.validateInteraction(in)
 	}
-	if code != chat.OK {
-		return chat.Result{Code: code, Date: m.stamp.Date}
+	if code != chat.OK { // the wording of a label is not modelled
+		return chat.Result{Code: code, Date: m.stamp.Date, Seq: in.badField,
+			Label: valueIf(code == chat.BadValue, m.expected.got.Result.Label)}
 	}
-	m.observer.RecordMark(cmp.Or(valueIf(c.Seq == 0, coverage.SlashCommandRun), coverage.ButtonClicked))
+	m.addInteraction(in)
+	if c.Submit {
+		m.markSubmitted(in)
+	} else {
+		m.observer.RecordMark(cmp.Or(valueIf(c.Command != "", coverage.SlashCommandRun), coverage.ButtonClicked))
+	}
+	return chat.Result{UID: in.Bot.UID, Label: in.Bot.Name, Cursor: in.ID(), Sent: true}
+}
+
+func (m *Model) addInteraction(in *Interaction) {
 	m.interactions = append(m.interactions, in)
 	m.appendEvent(in.Bot, chat.Event{Kind: chat.InteractionEvent})
-	return chat.Result{UID: in.Bot.UID, Label: in.Bot.Name, Cursor: in.ID(), Sent: true}
+}
+
+// repeatedClick returns the click that an interaction repeats, or nil.
+func (m *Model) repeatedClick(in *Interaction) *Interaction {
+	control := func(c chat.Interact) [4]uint64 { return [...]uint64{c.Seq, c.Item, c.Version, c.Button} }
+	earlier := filter(m.Interactions(), func(old *Interaction) bool {
+		return old.User == in.User && old.in == in.in && old.action == 0 && control(old.command) == control(in.command)
+	})
+	if len(earlier) == 0 || in.command.Submit || in.command.Seq+in.command.Item == 0 {
+		return nil
+	}
+	last := earlier[len(earlier)-1]
+	form := m.privateItem(last.openedForm)
+	wasClosed := last.openedForm != 0 && (form == nil || form.At(Now).Form == "")
+	return valueIf(last.command.Values == in.command.Values && !wasClosed, last)
 }
 
 func (m *Model) locateInteraction(in *Interaction) chat.Code {
@@ -106,13 +140,16 @@ func (m *Model) locateInteraction(in *Interaction) chat.Code {
 	switch {
 	case in.User.IsIntegration():
 		return chat.NotAllowed
+	case c.Item != 0:
+		return m.locateInItem(in)
 	case code != chat.OK:
 		return valueIf(code != chat.NoSuchMessage || c.Seq != 0, code)
 	}
 	v := member.Conversation
 	in.in = v
-	switch {
-	case c.Seq != 0 && (c.Seq < v.FirstReadableSeq(in.User, Now) || c.Seq > v.Last()):
+	in.thread = c.Thread
+	switch seq := cmp.Or(c.Seq, c.Thread); {
+	case seq != 0 && (seq < v.FirstReadableSeq(in.User, Now) || seq > v.Last()):
 		return chat.NoSuchMessage
 	case v.archived.now():
 		return chat.NoSuchRoom
@@ -139,11 +176,9 @@ func (m *Model) findButton(e *Entry, in *Interaction) chat.Code {
 	case e.Evidence.Text == "": // allowed only if the click arrived before this version was written
 		m.expected.evidenceAvailableAt = c.Version
 		return chat.MessageChanged
-	case c.Button >= uint64(len(buttons)) || buttons[c.Button].Style == chat.UnavailableControl:
-		return chat.NoSuchButton
 	}
-	in.button = buttons[c.Button]
-	return valueIf(!m.isReader(in.Bot, in.in, c.Seq), chat.BotUnavailable)
+	in.thread = valueIf(msg.Placement == chat.InThread && m.stamp.Level >= levelPrivateItems, msg.ReplyTo)
+	return cmp.Or(m.useControl(in, chat.FieldsOf(buttons)), valueIf(!m.isReader(in.Bot, in.in, c.Seq), chat.BotUnavailable))
 }
 
 // isReader reports whether an account is a member that may read message seq.
@@ -173,6 +208,9 @@ func (m *Model) handleInteraction(by *Account, c chat.HandleInteraction) chat.Re
 	case in == nil:
 	case c.Step == chat.AcknowledgeInteraction && in.Claimed():
 		in.acknowledged = true
+		if form := m.submittedBy(in); form != nil {
+			m.acceptForm(form)
+		}
 		return chat.Result{}
 	case c.Step != chat.ClaimInteraction:
 	case !in.isWaiting(Now):
@@ -193,17 +231,17 @@ func (m *Model) handleInteraction(by *Account, c chat.HandleInteraction) chat.Re
 func (m *Model) expireInteractions() {
 	for _, in := range m.Interactions() {
 		if m.stamp.Time-in.Time < int64(InteractionNoticeDelay) {
-			return
+			break
 		}
 		in.until = m.stamp.Index
-		if in.acknowledged {
+		if in.acknowledged || in.action > chat.FormSubmission {
 			continue
 		}
 		m.observer.RecordMark(cmp.Or(valueIf(in.Claimed(), coverage.InteractionUnanswered), coverage.InteractionDropped))
-		m.expectNoticeAbout([]*Account{in.User}, in.Bot, in.Bot.Name,
-			cmp.Or(valueIf(in.command.Seq != 0, "click"), in.command.Command),
+		m.showFailure(in, cmp.Or(in.command.Command, valueIf(in.command.Submit, "form"), "click"),
 			cmp.Or(valueIf(in.Claimed(), "did not answer"), "will not run"))
 	}
+	m.discardItems(func(p *PrivateItem, _ chat.PrivateItem) bool { return m.stamp.Time-p.time >= day })
 }
 
 // shownInteraction returns what an interaction event carries at a log position.
@@ -213,12 +251,13 @@ func (m *Model) shownInteraction(id, pos uint64) chat.Interaction {
 		return chat.Interaction{}
 	}
 	c := in.command
-	shown := chat.Interaction{ID: id, Date: in.date, User: in.User.UID, UserName: in.User.Name}
+	shown := chat.Interaction{ID: id, Date: in.date, User: in.User.UID, UserName: in.User.Name, Thread: in.thread,
+		Item: in.item, Action: in.action, Values: in.values}
 	if v := in.in; v != nil {
 		shown.Conversation = v.ID
 		shown.Room = valueIf(!v.IsGroup(), v.name.at(pos))
 	}
-	if c.Seq == 0 {
+	if c.Command != "" {
 		shown.Command = c.Command
 		shown.Text = c.Text
 	} else {

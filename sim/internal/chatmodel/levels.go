@@ -11,5 +11,6 @@ const (
 	levelUserGroups      = chat.Level10
 	levelBotEvents       = chat.Level13 // interactions and reactions
 	levelPauseNotices    = chat.Level14
+	levelPrivateItems    = chat.Level14
 	levelRevocationTable = chat.Level14
 )

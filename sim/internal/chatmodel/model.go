@@ -58,8 +58,9 @@ type Model struct {
 	userGroups           []*UserGroup
 	interactions         []*Interaction // including expired ones
 	slashCommands        []*slashCommand
-	sweepStart           uint64 // index of the entry that started the running text sweep, or 0
-	needsAnotherSweep    bool   // another sweep must follow the running one
+	privateItems         []*PrivateItem // sorted by ID, including those that are gone
+	sweepStart           uint64         // index of the entry that started the running text sweep, or 0
+	needsAnotherSweep    bool           // another sweep must follow the running one
 
 	entries []*appliedEntry // entries[i] has index i+1; nil if it has no command
 
@@ -147,9 +148,10 @@ type appliedEntry struct {
 	newlyMentioned   []*Account // members whom the text mentions, unlike its previous version
 
 	// deliveredItem is the scheduled message or reminder that the entry sends or tries to send.
-	deliveredItem *ScheduledItem
-	itemsChanged  []*Account // accounts whose scheduled items changed
-	omitsOwnItems bool       // the entry's notice lists none of its reader's own items; see NoticeOmitsOwnItems
+	deliveredItem  *ScheduledItem
+	itemsChanged   []*Account // accounts whose scheduled items changed
+	privateChanged []*Account // accounts whose private items changed
+	omitsOwnItems  bool       // the entry's notice lists none of its reader's own items; see NoticeOmitsOwnItems
 }
 
 // unreadKey identifies an account's unread count in a conversation.
@@ -449,6 +451,14 @@ func (m *Model) execute(e *Entry, d *Device, cmd chat.Command, got *chat.Outcome
 		return m.handleInteraction(by, c)
 	case chat.ExpireInteractions:
 		m.expireInteractions()
+	case chat.MarkPrivate:
+		return m.markPrivate(by, c)
+	case chat.Respond:
+		return m.respond(by, c)
+	case chat.RespondPublicly:
+		return m.respondPublicly(e, by, c)
+	case chat.ChangeForm:
+		return m.changeForm(by, c)
 	case chat.SetSlashCommand:
 		return m.setSlashCommand(c)
 	case chat.NoteRefusal:

@@ -32,6 +32,7 @@ type response struct {
 	userGroups *replica.UserGroupList
 	scheduled  *replica.ScheduledList
 	commands   *replica.SlashCommandList
+	private    *replica.PrivateList
 }
 
 type identity struct {
@@ -78,6 +79,8 @@ func (m *Model) expectedResponse(d *Device, query replica.Query, pos uint64) (re
 		return response{emoji: m.listEmoji(a, q, pos)}, true
 	case replica.ListSlashCommands:
 		return response{commands: m.listSlashCommands(a, pos)}, true
+	case replica.ListPrivate:
+		return response{private: m.listPrivate(a, pos)}, true
 	case replica.ListChoices:
 		return response{choices: &replica.ChoiceList{List: a.preferencesAt(pos), Sections: a.listedSections(pos)}}, true
 	case replica.ListScheduled:

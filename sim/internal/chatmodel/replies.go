@@ -197,6 +197,7 @@ func (s *Server) responseDifference(d *Device, c Call, r *replica.Reply, want *r
 		(r.MailFailures != nil) != (granted && isQuery[replica.ListMailFailures](c)),
 		(r.Email != nil) != (granted && isQuery[replica.ShowEmail](c)),
 		(r.Hooks == nil) != (want.hooks == nil), (r.SlashCommands == nil) != (want.commands == nil),
+		(r.PrivateItems == nil) != (want.private == nil),
 		(r.Factors == nil) != (want.factors == nil), (r.UserGroups == nil) != (want.userGroups == nil),
 		(r.Emoji == nil) != (want.emoji == nil), (r.Scheduled == nil) != (want.scheduled == nil),
 		(r.Listing == nil) != (want.listing == nil), (r.Belongings == nil) != (want.belongings == nil),
@@ -230,6 +231,8 @@ func (s *Server) responseDifference(d *Device, c Call, r *replica.Reply, want *r
 		return m.scheduledDifference(r.Scheduled, want.scheduled)
 	case r.SlashCommands != nil:
 		return listsDiffer(r.SlashCommands.Commands, want.commands.Commands, formatFields)
+	case r.PrivateItems != nil:
+		return privateItemsDiffer(r.PrivateItems.Items, want.private.Items)
 	case r.Hooks != nil:
 		return listsDiffer(r.Hooks.Hooks, want.hooks.Hooks, formatFields)
 	case r.Choices != nil:

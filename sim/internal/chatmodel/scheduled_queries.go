@@ -83,6 +83,7 @@ func (m *Model) CompareItems(s *chat.State) bool {
 	for _, a := range m.expected.itemsChanged {
 		m.compareItemsOf(a, s)
 	}
+	m.comparePrivateItems(s)
 	m.compareNotices(s)
 	return len(m.expected.itemsChanged) > 0
 }

@@ -211,7 +211,9 @@ func (s *Server) checkAttached(a *replica.Attached) {
 }
 
 // supports reports whether the feed's client is new enough to receive the state of a conversation.
-func (f *observedFeed) supports(v *Conversation) bool { return f.Level >= levelGroupDMs || !v.IsGroup() }
+func (f *observedFeed) supports(v *Conversation) bool {
+	return f.Level >= levelGroupDMs || !v.IsGroup()
+}
 
 // findEnd returns the index of the first entry that ends a granted feed, and the reason. The index is 0 if there is
 // none.
@@ -261,6 +263,7 @@ func (s *Server) checkOpenFeed(f *observedFeed) {
 	s.checkNotifyPushes(f)
 	s.checkItemPushes(f)
 	s.checkRolePushes(f)
+	s.checkPrivatePushes(f)
 	s.checkErasurePushes(f)
 	s.checkGroupPushes(f)
 	for pos := max(s.appliedBefore, f.grantedAt) + 1; pos <= s.applied && f.Reads; pos++ {

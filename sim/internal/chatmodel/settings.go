@@ -246,6 +246,8 @@ func (m *Model) broadcastMentionCount(cmd chat.Command, r chat.Result) int {
 		text = c.Body
 	case chat.Post:
 		text = c.Body
+	case chat.RespondPublicly:
+		text = c.Body
 	}
 	namesGroup := m.expected.mentioned != nil && m.expected.mentioned.groups != nil
 	ofMany := namesGroup || slices.ContainsFunc(mentionedNames(stripCodeAndLinks(text)), isBroadcast)
@@ -263,7 +265,13 @@ func (m *Model) dailyCost(by *Account, cmd chat.Command) int64 {
 	case chat.Edit:
 		text = c.Body + string(c.Blocks)
 	case chat.Interact:
-		text = c.Text
+		text = c.Text + string(c.Values)
+	case chat.Respond:
+		text = c.Body + string(c.Blocks)
+	case chat.RespondPublicly:
+		text = c.Body
+	case chat.ChangeForm:
+		text = string(c.Form) + string(c.Errors)
 	case chat.Schedule:
 		text = c.Body
 	case chat.ChangeScheduled:

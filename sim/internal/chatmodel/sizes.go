@@ -44,6 +44,7 @@ func withDefaults(z chat.Sizes) chat.Sizes {
 		SectionConversations: cmp.Or(z.SectionConversations, 1000),
 
 		Interactions:  cmp.Or(z.Interactions, 100),
+		PrivateItems:  cmp.Or(z.PrivateItems, 50),
 		SlashCommands: cmp.Or(z.SlashCommands, 100),
 
 		TotalReactions:      cmp.Or(z.TotalReactions, 5000),

@@ -142,6 +142,8 @@ func textOf(cmd chat.Command) string {
 		return c.Body
 	case chat.ManageReminder:
 		return c.Body
+	case chat.RespondPublicly:
+		return c.Body
 	case chat.Post:
 		return c.Body + textOf(c.InnerCommand())
 	case chat.ImportMessage:

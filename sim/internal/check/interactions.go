@@ -21,7 +21,7 @@ const ExpiryTimeout = 2 * time.Second
 func interactionsChecker() Checker {
 	return Checker{
 		Name:   ofInteractions,
-		Demand: "a click or slash command reaches its bot at most once and never late, and its user is told if the bot does not answer",
+		Demand: "a click, slash command or submission reaches its bot at most once and never late, and its user is told if the bot does not answer",
 		Marks:  coverage.InteractionMarks(),
 		Begin: func(k *Checks) Hooks {
 			c := &interactionExpiryCheck{k: k}

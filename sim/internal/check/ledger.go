@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"time"
 
 	"parley/core/chat"
@@ -153,12 +154,13 @@ func (k *Checks) runCommand(e *chatmodel.Entry) {
 	}
 }
 
-// countSuccess counts a command that has succeeded, and the command that it carries for an operator.
+// countSuccess counts a command that has succeeded, and the command that it carries for an operator or bot.
 func (k *Checks) countSuccess(cmd chat.Command, result chat.Result) {
 	for cmd != nil && result.Code == chat.OK {
 		k.Counts.Successes[chat.InfoOf(cmd).Kind]++
 		by, _ := cmd.(chat.ByOperator)
-		cmd = by.Command
+		post, _ := cmd.(chat.Post)
+		cmd = cmp.Or(by.Command, post.InnerCommand())
 	}
 }
 

@@ -201,8 +201,9 @@ func (k *Checks) recordBotCommand(a AppliedCommand, c chat.Post) {
 			at)
 	}
 	c.Key = k.checkedPostKey(c, at)
-	if _, ok := chatmodel.EmbeddedCommand(c).(chat.HandleInteraction); ok {
-		return // it changes nothing that the linearizability checker models
+	switch chatmodel.EmbeddedCommand(c).(type) {
+	case chat.HandleInteraction, chat.Respond, chat.ChangeForm, chat.RespondPublicly:
+		return // the linearizability checker doesn't model these, and accepts the last one's message as unrecorded
 	}
 	call := transcribe.Post(replica.Post{Hash: c.Hash, Key: c.Key, Command: chatmodel.EmbeddedCommand(c)})
 	k.operatorEvents = append(k.operatorEvents, OperatorCommand{Call: call, At: a.Entry.Index, Result: a.Outcome.Result})

@@ -91,8 +91,8 @@ func AddPostFaults(p *plan.Plan, r *plan.Roll) {
 	addLeaderFaultsAt(p, r, coverage.HookPosted, coverage.HookPosted, coverage.BotPosted, coverage.BotCommanded)
 }
 
-// AddInteractionFaults makes the leader fail just as a click, a slash command or a claim is committed.
+// AddInteractionFaults makes the leader fail just as a click, slash command, submission or claim is committed.
 func AddInteractionFaults(p *plan.Plan, r *plan.Roll) {
 	addLeaderFaultsAt(p, r, coverage.ButtonClicked, coverage.ButtonClicked, coverage.SlashCommandRun,
-		coverage.InteractionClaimed)
+		coverage.FormSubmitted, coverage.InteractionClaimed)
 }

@@ -12,8 +12,8 @@ import (
 	"parley/sim/plan"
 )
 
-// doInteract clicks a bot's buttons and runs its slash command, while the bot edits its message and claims the
-// interactions at several servers. Leaders fail between a click and its claim.
+// doInteract clicks a bot's buttons, runs its slash command and submits its forms, while the bot edits its message and
+// claims the interactions at several servers. Leaders fail between an interaction and its claim.
 
 const doInteract plan.OpKind = "interact"
 
@@ -44,6 +44,7 @@ func interact(c *client.Client, r *plan.Roll, op plan.Op) {
 		return
 	}
 	handleInteractions(c, r, token)
+	useForms(c, r)
 	msg, found := lastButtonMessage(c, bot)
 	text := uniqueText(c, r, op, 0)
 	if !found || r.UpTo(8) == 0 {
@@ -65,6 +66,22 @@ func interact(c *client.Client, r *plan.Roll, op plan.Op) {
 	c.QueryAsync(r, replica.History{Conversation: msg.Conversation, Latest: true})
 }
 
+// useForms presses Submit once or twice in the user's oldest open form.
+func useForms(c *client.Client, r *plan.Roll) {
+	forms := chatModel(c).PrivateItems(func(p *chatmodel.PrivateItem, item chat.PrivateItem) bool {
+		return p.User == clientAccount(c) && item.Form != "" && item.State == chat.FormOpen
+	})
+	if len(forms) == 0 {
+		return
+	}
+	form := forms[0].At(chatmodel.Now)
+	for range 1 + r.UpTo(2) {
+		c.Send(chat.Interact{Item: form.ID, Version: form.Version, Submit: true,
+			Values: chat.Values{nil, {"disk full"}}.Encode(), Date: c.Cluster.Date()})
+	}
+	c.QueryAsync(r, replica.ListPrivate{})
+}
+
 // lastButtonMessage returns the last message with buttons that a bot has sent to the client's user.
 func lastButtonMessage(c *client.Client, bot *chatmodel.Account) (_ chat.Message, found bool) {
 	v, _ := chatModel(c).Find(clientAccount(c), chat.Where{Name: bot.Name}, chatmodel.Now)
@@ -79,14 +96,19 @@ func lastButtonMessage(c *client.Client, bot *chatmodel.Account) (_ chat.Message
 	return chat.Message{}, false
 }
 
-// handleInteractions acts as two sockets of the bot, which race to claim the newest interactions and usually acknowledge
-// them.
+// handleInteractions acts as two sockets of the bot, which race to claim the newest interactions. They open forms, and
+// usually acknowledge the interactions.
 func handleInteractions(c *client.Client, r *plan.Roll, token chat.InviteHash) {
 	list := chatModel(c).Interactions()
 	for _, in := range list[max(0, len(list)-2):] {
 		steps := []chat.InteractionStep{chat.ClaimInteraction, chat.ClaimInteraction}
 		if in.Claimed() {
 			steps = []chat.InteractionStep{pick(r, chat.AcknowledgeInteraction, chat.ClaimInteraction)}
+		}
+		if in.Claimed() && r.UpTo(2) == 0 {
+			op := pick(r, chat.OpenForm, chat.OpenForm, chat.AnswerWithUpdate)
+			c.Post(r, replica.Post{Hash: token,
+				Command: chat.ChangeForm{Op: op, Trigger: in.ID(), Form: chatmodel.SampleForm(true, false)}}, true)
 		}
 		for _, step := range steps {
 			c.Post(r, replica.Post{Hash: token, Command: chat.HandleInteraction{ID: in.ID(), Step: step}}, true)

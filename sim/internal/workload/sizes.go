@@ -52,6 +52,7 @@ func TinySizes(r *plan.Roll) chat.Sizes {
 	z.Sections = tiny(3)
 	z.SectionConversations = tiny(2)
 	z.Interactions = 2 * limit(3)
+	z.PrivateItems = limit(3)
 	z.SlashCommands = limit(2)
 	z.TotalReactions = limit(3)
 	z.UserGroupManagers = limit(1)

@@ -39,7 +39,8 @@ var constantLimits = map[string]string{
 		notify.maxNotifiedText raft.MaxAddress raft.MaxServers raft.MaxTickets raft.MaxVoters replica.MaxImportBytes
 		replica.MaxImportMessages replica.maxBotCommandBytes replica.maxExcluded replica.maxPostRecipientBytes
 		store.maxRow replica.maxSnapshot chat.maxReportedEmojiBytes chat.MaxInviteRooms chat.MaxKeywords
-		chat.MaxKeywordLength`,
+		chat.MaxKeywordLength chat.MaxButtonLabelBytes chat.MaxFormBytes chat.MaxFormErrorLength chat.MaxFormFields
+		chat.MaxInputLength chat.MaxLabelBytes chat.MaxOptions chat.MaxValuesBytes`,
 	"they are part of a stored format or of the protocol": `
 		chat.maxKey chat.maxReplySeq chat.threadBlock checksum.block store.SnapshotPiece store.pieceBody
 		replica.maxSummaryOffset session.MaxAhead chat.pollChecksumBytes chat.maxPollOptions chat.firstDeviceRecordID`,
@@ -64,6 +65,7 @@ var constantLimits = map[string]string{
 	"they are small already, at most 16": `
 		chat.confirmBurst chat.failuresBeforeLock chat.mailResetBurst chat.maxConcurrentRuleChecks
 		chat.maxMissedReasons chat.maxNamedAccounts chat.maxNoticeItems chat.maxNotifiedManagers chat.maxResetRequests
+		chat.maxStackedForms
 		chat.minLossesForRuleChange files.maxRecheckDoublings mailer.MaxInFlight mailer.maxEagerResets
 		mailer.maxSoleFailures mailer.suspectWeight notify.maxSeparateConversations refresh.maxFailedCanaries
 		refresh.minCanaries replica.chunkDoublings replica.chunksAhead replica.maxRepairBackoff replica.maxRepeats
@@ -82,7 +84,8 @@ var constantLimits = map[string]string{
 	"reaching them stops sign-ins or replication for days, which the liveness checker does not excuse": `
 		raft.maxBacklog replica.refusedBurst session.MaxClosed session.MaxRefused`,
 	"they are not configurable, and guard against a flood or more values than exist": `
-		mailer.maxRefusals raft.maxReads session.maxReadAttempts wallclock.maxKnownZones`,
+		mailer.maxRefusals raft.maxReads session.maxReadAttempts wallclock.maxKnownZones chat.MaxPrivateBytes
+		chat.maxBotPrivateBytes chat.maxBotPrivateItems`,
 }
 
 // Every limit in core is configurable, so that the simulator can draw it, or is listed with a reason.
