@@ -47,7 +47,12 @@ func (r *hookedRoom) registerDeploy() {
 // respond posts to an envelope's response_url without a token, and returns the status and the text of the response.
 func (r *hookedRoom) respond(server int, envelope apiJSON, body string) string {
 	r.t.Helper()
-	address, err := url.Parse(envelope.get("payload.response_url"))
+	return r.respondAt(server, envelope.get("payload.response_url"), body)
+}
+
+func (r *hookedRoom) respondAt(server int, responseURL, body string) string {
+	r.t.Helper()
+	address, err := url.Parse(responseURL)
 	check(r.t, err)
 	answer, text := sender(r.t, r.c, server).request("POST", address.RequestURI(), body)
 	return fmt.Sprint(answer.StatusCode, " ", text)
@@ -77,41 +82,53 @@ func TestClickIsDeliveredAndAnswered(t *testing.T) {
 		t.Errorf("missing IDs were not invented: %v", denied.value)
 	}
 
-	contains(t, room.respond(1, click, `{"text": "Checking"}`), "200 ok")
-	room.has("echo", "Only for you, from #ops:\nChecking")
+	contains(t, room.respond(1, click, `{"replace_original": false, "text": "Checking"}`), "200 ok")
+	room.awaitReply("Checking")
 	contains(t, room.respond(2, click, `{"replace_original": true, "text": "Approved"}`), "200 ok")
 	if m := room.lastMessage("#ops"); m.Body != "Approved" || m.Blocks != "" {
 		t.Errorf("the replaced message is %q with %d buttons", m.Body, len(m.Buttons()))
 	}
 	// A ticket can't name another conversation.
-	contains(t, room.respond(0, click, `{"response_type": "in_channel", "channel": "@ada", "text": "Done"}`), "200 ok")
+	contains(t, room.respond(0, click, `{"response_type": "in_channel", "replace_original": false, "channel": "@ada", "text": "Done"}`),
+		"200 ok")
 	contains(t, room.respond(0, click, `{"delete_original": "true"}`), "200 ok")
 	room.has("#ops", "", "Done")
 
-	contains(t, room.respond(0, click, `{}`), "400 no_text")
+	contains(t, room.respond(0, click, `{"replace_original": false}`), "400 no_text")
 	sender(t, room.c, 0).want(http.StatusForbidden, "POST", webapi.ResponsePath+"?ticket=forged", `{"text": "x"}`)
 	operateOn(t, room.c, chat.SetBotToken{Name: "echo"})
 	contains(t, room.respond(0, click, `{"text": "x"}`), "400 invalid_auth")
 }
 
-// The acknowledgement of a slash command may contain the response, which is private unless the bot can post it.
+// The acknowledgement of a slash command may contain the response, which is private unless it is in_channel. The room
+// then also sees the command.
 func TestSlashCommandIsAnsweredByItsAcknowledgement(t *testing.T) {
 	room, b := botInOps(t, 1)
 	room.registerDeploy()
 	room.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#board"}, Private: true})
+	operateOn(t, room.c, chat.SetBotOption{Name: "echo", Option: chat.BotEvents, Value: uint64(chat.NoEvents)})
 	s := b.connect()
 	run := func(in, payload, shownIn, want string) apiJSON {
 		room.do(client.SlashCommand(chat.Where{Name: in}, "/deploy", "<!channel> v2"))
 		command := s.next().has("type", "slash_commands", "payload.command", "/deploy", "payload.user_name", "ada",
 			"payload.text", "&lt;!channel&gt; v2", "payload.is_enterprise_install", "false")
 		s.ackWith(command, payload)
-		room.c.Until(want, func() bool { return strings.HasSuffix(strings.Join(room.posted(shownIn), ""), want) })
+		if shownIn == "" {
+			room.awaitReply(want)
+		} else {
+			room.c.Until(want, func() bool { return strings.HasSuffix(strings.Join(room.posted(shownIn), ""), want) })
+		}
 		return command
 	}
 	run("#ops", `{"response_type": "in_channel", "text": "one"}`, "#ops", "one").has("payload.channel_name", "ops")
-	run("#ops", `{"text": "two"}`, "echo", "Only for you, from #ops:\ntwo")
-	run("#board", `{"response_type": "in_channel", "text": "three"}`, "echo", "Only for you, from #board:\nthree")
-	run("echo", `{"blocks": `+approvalBlocks+`}`, "echo", "threeDeploy *v2*?").has("payload.channel_name", "directmessage")
+	run("#ops", `{"text": "two"}`, "", "two")
+	run("#board", `{"response_type": "in_channel", "text": "three"}`, "#board", "three")
+	for _, name := range []string{"#ops", "#board"} {
+		reply, err := room.owner.Query(room.patient(), replica.History{With: name, Latest: true, Limit: 2})
+		check(t, err)
+		contains(t, reply.Thread.Author(0)+": "+reply.Thread.Messages[0].Body, "ada: /deploy <!channel> v2")
+	}
+	run("echo", `{"blocks": `+approvalBlocks+`}`, "echo", "Deploy *v2*?").has("payload.channel_name", "directmessage")
 	room.clickLast("echo", 0)
 	s.next().has("payload.actions.0.value", "v2")
 }

@@ -68,8 +68,8 @@ func TestOptionalMethodIsNoRefusal(t *testing.T) {
 	b.fails("unknown_method", "chat.startStream")
 	b.fails("unknown_method", "assistant.threads.setStatus")
 	b.fails("mine", "api.test", "error", "mine")
-	newAPIBot(t, room.c, "marker").fails("unknown_method", "views.open") // a server notes refusals in their order
-	realnettest.Until(t, "the marker's refusal", func() bool { return lastMethod("marker") == "views.open" })
+	newAPIBot(t, room.c, "marker").fails("unknown_method", "views.publish") // a server notes refusals in their order
+	realnettest.Until(t, "the marker's refusal", func() bool { return lastMethod("marker") == "views.publish" })
 	if got := lastMethod("echo"); got != "files.upload" {
 		t.Errorf("the last refusal is of %q, want files.upload", got)
 	}
@@ -93,7 +93,7 @@ func TestLinkNamesOffMentionsNobody(t *testing.T) {
 
 	ada := b.ok("users.list").get("members.0.id")
 	b.ok("chat.postEphemeral", "channel", "ops", "user", ada, "text", "@ada <@"+ada+">", "link_names", "false")
-	room.has("echo", "Only for you, from #ops:\n＠ada @ada")
+	room.awaitReply("@ada @ada") // a private reply notifies nobody
 }
 
 // link_names counts for the comment of an upload, also beside blocks.

@@ -124,8 +124,11 @@ func TestAPIChangesRooms(t *testing.T) {
 		b.keyed("a").ok("conversations.invite", "channel", id, "users", "U1,"+ada, "force", "true").
 			has("channel.num_members", "2", "warning", "user_not_found")
 	}
-	ts := b.ok("chat.postEphemeral", "channel", id, "user", ada, "text", "psst").get("message_ts")
-	room.has("echo", "Only for you, from #fire:\npsst")
+	contains(t, b.ok("chat.postEphemeral", "channel", id, "user", ada, "text", "psst").get("message_ts"), ".")
+	room.awaitReply("psst")
+	// A conversation without messages has no place for a private reply.
+	ts := b.ok("chat.postEphemeral", "channel", ada, "user", ada, "text", "hello").get("message_ts")
+	room.has("echo", "hello")
 
 	item := []string{"channel", ada, "timestamp", ts}
 	b.ok("pins.add", item...)

@@ -242,7 +242,7 @@ func TestAPIBadInput(t *testing.T) {
 	ts := b.ok("chat.postMessage", "channel", "ops", "text", "hi").get("ts")
 	deep := strings.Repeat("[", 100) + strings.Repeat("]", 100)
 	for _, c := range [][3]string{
-		{"unknown_method", "views.open", ""},
+		{"unknown_method", "views.publish", ""},
 		{"channel_not_found", "chat.postMessage", "text=x"},
 		{"channel_not_found", "chat.postMessage", "text=x&channel=C0123456789"},
 		{"channel_not_found", "conversations.history", "channel=%00%ff,"},

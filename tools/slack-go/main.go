@@ -1,6 +1,6 @@
 // Command slack-go tests the Web API with the slack-go library. It calls each method once in #ops and then replies to
-// mentions with "pong". With the argument "approval", it runs an approval bot instead. It is a separate module so that
-// the library doesn't become a dependency of Parley.
+// mentions with "pong". With the argument "approval" or "incident", it runs that bot instead. It is a separate module so
+// that the library doesn't become a dependency of Parley.
 package main
 
 import (
@@ -24,6 +24,8 @@ func main() {
 	api := slack.New(token, slack.OptionAPIURL(url), slack.OptionAppLevelToken(token))
 	if len(os.Args) > 1 && os.Args[1] == "approval" {
 		runApprovalBot(api)
+	} else if len(os.Args) > 1 && os.Args[1] == "incident" {
+		runIncidentBot(api)
 	}
 	ops := tryDirectory(api)
 	tryMessages(api, ops)

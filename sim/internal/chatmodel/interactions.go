@@ -80,6 +80,12 @@ func (in *Interaction) isWaiting(pos uint64) bool {
 
 func (m *Model) interact(e *Entry, by *Account, c chat.Interact) chat.Result {
 	m.expected.checker = ofInteractions
+	if c.Item != 0 { // an item takes precedence over a message, and a message over a command
+		c.Seq = 0
+	}
+	if c.Item != 0 || c.Seq != 0 {
+		c.Command = ""
+	}
 	in := &Interaction{logRange: logRange{since: m.stamp.Index}, User: by, Time: m.stamp.Time, command: c,
 		date: min(c.Date, m.stamp.Date)}
 	code := m.locateInteraction(in)
@@ -142,6 +148,8 @@ func (m *Model) locateInteraction(in *Interaction) chat.Code {
 		return chat.NotAllowed
 	case c.Item != 0:
 		return m.locateInItem(in)
+	case c.Submit:
+		return chat.NoSuchButton
 	case code != chat.OK:
 		return valueIf(code != chat.NoSuchMessage || c.Seq != 0, code)
 	}

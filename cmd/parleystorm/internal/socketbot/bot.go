@@ -183,6 +183,13 @@ type frame struct {
 		EventID string `json:"event_id"`
 		Event   struct{ Type, Channel, TS, Text string }
 		Actions []struct{ Value string }
+		Type    string
+		Trigger string `json:"trigger_id"`
+		View    struct {
+			State struct {
+				Values map[string]map[string]struct{ Value string }
+			}
+		}
 	} `json:"payload"`
 }
 

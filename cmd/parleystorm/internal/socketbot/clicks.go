@@ -34,6 +34,9 @@ func (b *Bot) PostButtons(channel string, first int) error {
 }
 
 func (b *Bot) handleClick(socket *websocket.Conn, f frame) error {
+	if f.Payload.Type == "view_submission" {
+		return b.handleSubmission(socket, f)
+	}
 	number := 0
 	if len(f.Payload.Actions) == 1 {
 		number = NumberIn(f.Payload.Actions[0].Value)
@@ -43,6 +46,9 @@ func (b *Bot) handleClick(socket *websocket.Conn, f frame) error {
 	b.cfg.Count("click")
 	if err == nil && acknowledges {
 		b.writeAck(socket, f.EnvelopeID)
+	}
+	if err == nil && OpensForm(number) {
+		b.running.Go(func() { b.fail(b.openForm(f.Payload.Trigger)) })
 	}
 	return err
 }

@@ -65,7 +65,8 @@ func (e Envelope) String() string { return fmt.Sprintf("the %s of number %d", e.
 // not safe for concurrent use. The bot is "served" while its own machine and a majority of the servers are healthy. The
 // zero value is ready for use.
 type Ledger struct {
-	Clicks ClickLedger
+	Clicks      ClickLedger
+	Submissions ClickLedger // a form is submitted once or twice, which must count like a click on its Submit button
 
 	messages  []*message           // indexed by number - 1
 	done      int                  // the first done messages have arrived and been replied to

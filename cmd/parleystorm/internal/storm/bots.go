@@ -131,7 +131,7 @@ func (b *bots) count(what string) { b.c.team.count(b.c.team.succeeded, "bot-"+wh
 func botOperations() (list []string) {
 	for _, what := range append(
 		socketbot.Chores(), "socket", "disconnect", "envelope", "envelope-again", "answer", "retry", "backlog",
-		"click", "double-click", "click-dropped",
+		"click", "double-click", "click-dropped", "submission",
 	) {
 		list = append(list, "bot-"+what)
 	}

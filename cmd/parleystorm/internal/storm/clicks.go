@@ -16,8 +16,8 @@ import (
 	"parley/realnet/client"
 )
 
-// The approver clicks the Socket Mode bot's buttons, and socketbot.ClickLedger checks what becomes of each click. Bots
-// can't click, so the approver is a guest, whom the recorded history doesn't show either.
+// The approver clicks the Socket Mode bot's buttons and submits its forms, and socketbot.ClickLedger checks what becomes
+// of each. Bots can't click, so the approver is a guest, whom the recorded history doesn't show either.
 
 const (
 	approverName  = "approver"
@@ -59,6 +59,7 @@ func (b *bots) signUpApprover() error {
 func (b *bots) approve() {
 	var m *chat.Message
 	var err error
+	var lastForm uint64
 	for clicks := 0; err == nil && b.think(b.approver.random, maxApproverThinking); clicks++ {
 		button := clicks % socketbot.ButtonsPerMessage
 		if button == 0 {
@@ -67,8 +68,38 @@ func (b *bots) approve() {
 		if err == nil {
 			err = b.click(chat.Interact{In: approvals, Seq: m.Seq, Version: m.Version(), Button: uint64(button)})
 		}
+		if err == nil && socketbot.OpensForm(clicks) { // the bot has had a moment to open the previous click's form
+			lastForm, err = b.submitForms(lastForm)
+		}
 	}
 	b.fail(err)
+}
+
+// submitForms submits each open form whose ID is above last, and returns the highest ID.
+func (b *bots) submitForms(last uint64) (uint64, error) {
+	var err error
+	for _, item := range b.privateItems() {
+		if item.Kind == chat.PrivateForm && item.ID > last && err == nil {
+			last = item.ID
+			err = b.click(chat.Interact{Item: item.ID, Version: item.Version, Submit: true})
+		}
+	}
+	return last, err
+}
+
+func (b *bots) privateItems() []chat.PrivateItem {
+	if r := b.approver.request(client.Request{Query: replica.ListPrivate{}}); r.PrivateItems != nil {
+		return r.PrivateItems.Items
+	}
+	return nil
+}
+
+// ledgerOf returns the ledger for a click or for a submission.
+func ledgerOf(l *socketbot.Ledger, isSubmission bool) *socketbot.ClickLedger {
+	if isSubmission {
+		return &l.Submissions
+	}
+	return &l.Clicks
 }
 
 func (b *bots) postButtons(first int) (*chat.Message, error) {
@@ -82,13 +113,18 @@ func (b *bots) postButtons(first int) (*chat.Message, error) {
 	return &r.Thread.Messages[0], nil
 }
 
-// click sends a click, and one time in three a second one. The client retries both through any failover.
+// click sends a click or submission, and one time in three a second one. The client retries both through any failover.
 func (b *bots) click(cmd chat.Interact) error {
 	cmd.Date = time.Now().UnixMilli()
 	var number int
-	b.note(func(l *socketbot.Ledger) { number = l.Clicks.Clicked(time.Now()) })
+	b.note(func(l *socketbot.Ledger) { number = ledgerOf(l, cmd.Submit).Clicked(time.Now()) })
+	if cmd.Submit {
+		cmd.Values = chat.Values{{fmt.Sprint(number)}}.Encode()
+	}
+	// A restore closes forms, after which their buttons work again.
+	mayRepeat := cmd.Submit || !socketbot.OpensForm(number)
 	waits := []func() replica.Reply{b.approver.start(client.Request{Command: cmd})}
-	if random := b.approver.random; random.IntN(3) == 0 {
+	if random := b.approver.random; random.IntN(3) == 0 && mayRepeat {
 		gap := between(random, time.Millisecond, maxDoubleClickGap)
 		if b.approver.sleep(gap) {
 			cmd.Date += gap.Milliseconds() // not the current time, because a restore may have held back the first click
@@ -99,9 +135,10 @@ func (b *bots) click(cmd chat.Interact) error {
 	for _, wait := range waits {
 		switch r := wait(); {
 		case r.Code == "" && r.Result.Sent:
-			err = errors.Join(err, b.bot.Note(func(l *socketbot.Ledger) error { return l.Clicks.Accepted(number) }))
+			err = errors.Join(err, b.bot.Note(func(l *socketbot.Ledger) error { return ledgerOf(l, cmd.Submit).Accepted(number) }))
 		case r.Code == "":
 			b.count("double-click")
+		case cmd.Submit && (r.Code == string(chat.FormBusy) || r.Code == string(chat.ItemGone)):
 		case r.Code == string(chat.InteractionExpired): // by a long outage or a wrong clock
 			b.count("click-expired")
 		case r.Code != string(chat.TooManyInteractions):
@@ -120,20 +157,34 @@ func (b *bots) arrivedClicks() (n int) {
 // or fault may have happened after the time since.
 func (b *bots) compareNotices(since time.Time) error {
 	b.approver.sleep(time.Until(since.Add(socketbot.ToldWithin)))
-	notices, err := b.approver.wholeHistory(approverName)
+	messages, err := b.approver.wholeHistory(approverName)
 	if err != nil {
 		return err
 	}
-	var dropped, unanswered int
-	for _, m := range notices {
-		dropped += strings.Count(m.Body, "will not run")
-		unanswered += strings.Count(m.Body, "did not answer")
-		unanswered += strings.Count(m.Body, "won't get it again") // it was pending in a restored backup
+	var texts []string
+	for _, m := range messages {
+		texts = append(texts, m.Body)
 	}
+	for _, item := range b.privateItems() {
+		if item.Kind == chat.PrivateNotice {
+			texts = append(texts, item.Text)
+		}
+	}
+	notices := strings.Join(texts, "\n")
+	return errors.Join(b.compareNoticesOf("click", notices), b.compareNoticesOf("form", notices))
+}
+
+// compareNoticesOf checks the notices about what, which is "click" or "form".
+func (b *bots) compareNoticesOf(what, notices string) error {
+	dropped := strings.Count(notices, "Your "+what)
+	unanswered := strings.Count(notices, "your "+what) // including those that were pending in a restored backup
 	if dropped > 0 {
 		b.count("click-dropped")
 	}
-	b.c.printStat("clicks", "%d reached the bot; the user was told of %d dropped and %d unanswered",
-		b.arrivedClicks(), dropped, unanswered)
-	return b.bot.Note(func(l *socketbot.Ledger) error { return l.Clicks.Compare(dropped, unanswered) })
+	return b.bot.Note(func(l *socketbot.Ledger) error {
+		ledger := ledgerOf(l, what == "form")
+		b.c.printStat(what+"s", "%d reached the bot; the user was told of %d dropped and %d unanswered",
+			ledger.Arrivals(), dropped, unanswered)
+		return ledger.Compare(dropped, unanswered)
+	})
 }

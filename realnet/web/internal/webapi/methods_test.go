@@ -24,7 +24,7 @@ var slackArguments = map[string]string{
 	"chat.postMessage": `channel text markdown_text blocks attachments thread_ts reply_broadcast !icon_emoji !icon_url
 		!username -metadata={"event_type":"a"} !metadata={"entities":[1]} mrkdwn=false link_names=0 !parse=full parse=none ?as_user
 		?current_draft_last_updated_ts ?unfurl_app_links ?unfurl_links ?unfurl_media`,
-	"chat.postEphemeral": `channel user text markdown_text blocks attachments !thread_ts !icon_emoji !icon_url !username
+	"chat.postEphemeral": `channel user text markdown_text blocks attachments thread_ts !icon_emoji !icon_url !username
 		!metadata link_names=0 !parse=full parse=none ?as_user`,
 	"chat.update": `channel ts text markdown_text blocks attachments !unfurled_attachments -metadata={"event_type":"a"}
 		-reply_broadcast -file_ids link_names=0 !parse=full parse=client ?as_user`,
@@ -65,6 +65,10 @@ var slackArguments = map[string]string{
 	"users.list":          "cursor limit ?include_locale ?team_id",
 	"users.lookupByEmail": "email",
 	"users.profile.get":   "user ?include_labels",
+
+	"views.open":   "view trigger_id interactivity_pointer",
+	"views.push":   "view trigger_id interactivity_pointer",
+	"views.update": "view view_id external_id hash",
 
 	"search.messages": "query count page cursor sort sort_dir !highlight ?team_id",
 
