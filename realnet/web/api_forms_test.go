@@ -237,7 +237,7 @@ func TestPublicResponseFromOutsideHasNoControls(t *testing.T) {
 // Until the cluster is upgraded, a response to a click is a direct message, and menus and modals are unavailable.
 func TestResponsesAtLevel13(t *testing.T) {
 	t.Parallel()
-	room := hookRoom(t, start(t, Config{}, realnettest.Options{Size: 1, NoSearch: true, Older: func(int) bool { return true }}))
+	room := hookRoomAtAnyLevel(t, start(t, Config{}, realnettest.Options{NoSearch: true, Older: func(int) bool { return true }}))
 	b := newAPIBot(t, room.c, "echo")
 	room.do(chat.ChangeRoom{Op: chat.InviteMember, Room: ops, User: "echo"})
 	s := b.connect()

@@ -68,8 +68,8 @@ func TestOptionalMethodIsNoRefusal(t *testing.T) {
 	b.fails("unknown_method", "chat.startStream")
 	b.fails("unknown_method", "assistant.threads.setStatus")
 	b.fails("mine", "api.test", "error", "mine")
-	newAPIBot(t, room.c, "marker").fails("unknown_method", "views.publish") // a server notes refusals in their order
-	realnettest.Until(t, "the marker's refusal", func() bool { return lastMethod("marker") == "views.publish" })
+	newAPIBot(t, room.c, "marker").fails("unknown_method", "dialog.open") // a server notes refusals in their order
+	realnettest.Until(t, "the marker's refusal", func() bool { return lastMethod("marker") == "dialog.open" })
 	if got := lastMethod("echo"); got != "files.upload" {
 		t.Errorf("the last refusal is of %q, want files.upload", got)
 	}

@@ -35,6 +35,10 @@ var ops = chat.Where{Name: "#ops"}
 
 func hookRoom(t testing.TB, c *realnettest.Cluster) *hookedRoom {
 	c.Upgraded()
+	return hookRoomAtAnyLevel(t, c)
+}
+
+func hookRoomAtAnyLevel(t testing.TB, c *realnettest.Cluster) *hookedRoom {
 	r := &hookedRoom{t: t, c: c, owner: realnettest.NewPerson("ada", "right", c.Addresses())}
 	t.Cleanup(r.owner.Close)
 	r.owner.Signup(t)

@@ -120,7 +120,7 @@ var webAPIChapter = chapter{"api", storyOpeningWithBot + `
 	anybody auth.test: token=xoxb-$echo
 	anybody auth.test: token=aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa => invalid_auth
 	echo GET: http://$PAGE/api/auth.test
-	echo views.publish => unknown_method
+	echo dialog.open => unknown_method
 
 	bob me: --name Bob --title Operations --status away
 	echo users.list

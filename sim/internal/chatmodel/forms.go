@@ -111,7 +111,7 @@ func withErrors(item chat.PrivateItem, errors chat.Values) chat.PrivateItem {
 	for i := range form.Fields {
 		form.Fields[i].Error = ""
 	}
-	for _, pair := range errors {
+	for _, pair := range filter(errors, func(pair []string) bool { return len(pair) == 2 }) {
 		if i := slices.IndexFunc(form.Fields, func(f chat.FormField) bool { return f.Button.BlockID == pair[0] }); i >= 0 {
 			form.Fields[i].Error = pair[1]
 		} else {
@@ -182,6 +182,10 @@ func (m *Model) changeForm(bot *Account, c chat.ChangeForm) chat.Result {
 	in := m.claimedInteraction(bot, c.Trigger)
 	opens := c.Op == chat.OpenForm || c.Op == chat.PushForm
 	switch p := m.privateItem(c.ID); {
+	case c.Op == 0:
+		return errorResult(chat.NotAllowed)
+	case c.Form == "" && c.Op != chat.AnswerWithErrors && c.Op != chat.AnswerWithClear:
+		return errorResult(chat.BadBlocks)
 	case c.Op == chat.UpdateForm && (p == nil || p.Bot != bot || p.At(Now).Form == ""):
 		return errorResult(chat.ItemGone)
 	case c.Op == chat.UpdateForm && c.Version != 0 && c.Version != p.At(Now).Version:

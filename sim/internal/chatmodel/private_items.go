@@ -224,34 +224,47 @@ func (m *Model) replaceReply(bot *Account, c chat.Respond) chat.Code {
 	return chat.OK
 }
 
-// respondPublicly models a response in a room. Workloads send none elsewhere.
 func (m *Model) respondPublicly(e *Entry, bot *Account, c chat.RespondPublicly) chat.Result {
 	m.expected.checker = ofInteractions
 	user, v, code := m.findRecipient(c.User, c.In, c.Thread)
 	if code != chat.OK || user.Suspended {
 		return errorResult(cmp.Or(code, chat.NotMember))
 	}
-	author := bot
+	send := chat.Send{To: v.Name, Body: c.Body, ReplyTo: c.Thread, Placement: valueIf(c.Thread != 0, chat.InThread)}
 	if c.EchoOf != 0 {
-		author = user
 		in := m.claimedInteraction(bot, c.EchoOf)
 		isSame := in != nil && in.User == user && in.in == v && in.thread == c.Thread
 		if !isSame || in.command.Command == "" || in.acknowledged {
 			return errorResult(chat.InteractionExpired)
+		} else if v.IsDirect() {
+			send.To = v.Partner(user).Name
 		}
+		post := m.send
+		if c.Thread != 0 {
+			post = m.reply
+		}
+		r := post(e, user, send)
+		if r.Code == chat.OK {
+			r.Label = m.suspendedRecipients(v)
+		}
+		return r
 	}
-	send := chat.Send{To: v.Name, Body: c.Body, ReplyTo: c.Thread, Placement: valueIf(c.Thread != 0, chat.InThread)}
+	switch {
+	case v.IsDirect():
+		return errorResult(chat.NotMember)
+	case c.Thread == 0 && v.allowsOnlyReplies(user, Now):
+		return chat.Result{Code: chat.NotAllowed, Label: "owners-only"}
+	case m.validateBody(c.Body) != chat.OK:
+		return errorResult(m.validateBody(c.Body))
+	}
 	post := func() chat.Result {
-		if r := m.validateRoomMessage(user, v, send); r.Code != chat.OK {
-			return r
-		}
-		m.markIf(v.Member(author, Now) == nil, coverage.RespondedFromOutside)
-		r := m.postToRoom(v, author, chat.Message{Body: c.Body, ReplyTo: c.Thread, Placement: send.Placement})
-		m.countMentions(v, author, m.expected.message, nil)
+		m.markIf(v.Member(bot, Now) == nil, coverage.RespondedFromOutside)
+		r := m.postToRoom(v, bot, chat.Message{Body: c.Body, ReplyTo: c.Thread, Placement: send.Placement})
+		m.countMentions(v, bot, m.expected.message, nil)
 		return m.withUnreachedMembers(r)
 	}
 	if c.Thread == 0 {
 		return post()
 	}
-	return m.replyWith(e, user, author, send, post)
+	return m.replyWith(e, user, bot, send, post)
 }
