@@ -69,6 +69,21 @@ func TestCommandFromAnotherRoom(t *testing.T) {
 	w.same(w.answers(w.ada, "echo"), "#general")
 }
 
+// The reply to a slash command that was typed in a thread is in that thread.
+func TestCommandInAThread(t *testing.T) {
+	w := newTeam(t, 1)
+	w.registerDeploy()
+	b := w.open(w.dir, w.login)
+	w.must(b.Ask(w.ctx, "#ops", "root"))
+	command := client.SlashCommand(ops, "/deploy", "")
+	command.Thread = w.lastInOps().Seq
+	w.do(w.ada, command)
+	w.handleOne(b, func(e Event) { e.(*Command).Reply("started") })
+	if m := w.lastInOps(); m.Body != "started" || m.Placement != chat.InThread || m.ReplyTo != command.Thread {
+		t.Errorf("the reply is %+v", m)
+	}
+}
+
 // Unlike a message, a click isn't yielded again after the loop body has failed.
 func TestClickIsYieldedOnce(t *testing.T) {
 	w := newTeam(t, 1)

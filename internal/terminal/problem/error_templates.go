@@ -273,6 +273,10 @@ var sentences = map[string]errorTemplate{
 
 	"E_MESSAGE_CHANGED": {exit.Refused, "the click was not sent, because the bot has changed the message",
 		"read the message again before you click"},
+	"E_BAD_VALUE": {exit.Data, "the value was not accepted: {label}", "correct it and try again"},
+	"E_ITEM_GONE": {exit.NoSuch, "that private reply or form has expired or was closed",
+		"run the bot's command or click its button again"},
+	"E_FORM_BUSY":      {exit.Refused, "the bot has not answered the form's last submission yet", "try again in a minute"},
 	"E_NO_SUCH_BUTTON": {exit.NoSuch, "message {seq} has no such button", "run parley history {conv} to see its buttons"},
 	"E_NO_SUCH_COMMAND": {exit.NoSuch, "no bot has the command {command}",
 		"run parley bot command list to see all commands"},

@@ -238,6 +238,7 @@ var WantedErrors = map[string][]chat.Code{
 	"ChangeRoom":    {chat.NameTaken, chat.NoSuchRoom, chat.NoSuchUser, chat.NotMember, chat.NotAllowed},
 	"ConfigureRoom": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed, chat.BadName, chat.NameTaken},
 	"SetRoomOption": {chat.NoSuchRoom, chat.NotMember, chat.NotAllowed},
+	"Interact":      {chat.BadValue, chat.FormBusy, chat.ItemGone},
 	"SetChoice":     {chat.BadChoice},
 	"ChangeSidebar": {chat.NoSuchSection, chat.NotAllowed, chat.BadText, chat.NoSuchRoom},
 	"AddEmoji":      {chat.NotAllowed, chat.BadEmojiName, chat.NoSuchFile},

@@ -111,7 +111,7 @@ func withErrors(item chat.PrivateItem, errors chat.Values) chat.PrivateItem {
 	for i := range form.Fields {
 		form.Fields[i].Error = ""
 	}
-	for _, pair := range filter(errors, func(pair []string) bool { return len(pair) == 2 }) {
+	for _, pair := range slices.DeleteFunc(errors, func(pair []string) bool { return len(pair) != 2 }) {
 		if i := slices.IndexFunc(form.Fields, func(f chat.FormField) bool { return f.Button.BlockID == pair[0] }); i >= 0 {
 			form.Fields[i].Error = pair[1]
 		} else {
