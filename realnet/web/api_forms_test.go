@@ -258,6 +258,7 @@ func BenchmarkOpenForm(b *testing.B) {
 	room := hookRoom(b, c)
 	bot := newAPIBot(b, c, "echo")
 	room.registerDeploy()
+	view := strings.Replace(incidentView, `"notify_on_close": true,`, "", 1)
 	for i, role := range []string{"leader", "follower"} {
 		b.Run(role, func(b *testing.B) {
 			bot := bot.at(c, (c.Leader()+i)%3)
@@ -269,7 +270,7 @@ func BenchmarkOpenForm(b *testing.B) {
 				trigger := room.trigger(s)
 				b.StartTimer()
 				before := b.Elapsed()
-				bot.ok("views.open", "trigger_id", trigger, "view", incidentView)
+				bot.ok("views.open", "trigger_id", trigger, "view", view)
 				form := room.privateItems()[0]
 				b.StopTimer()
 				slowest = max(slowest, (b.Elapsed() - before).Seconds())

@@ -15,7 +15,7 @@ const numberForm = `{"type": "modal", "title": "Number", "submit": "Go", "blocks
 
 // openForm opens a form in which the user enters the number of their submission. A fault may outlast the trigger.
 func (b *Bot) openForm(trigger string) error {
-	r, err := b.try("views.open", arguments{"trigger_id": trigger, "view": numberForm, idempotencyKeyArg: trigger})
+	r, err := b.retryUntilAnswered("views.open", arguments{"trigger_id": trigger, "view": numberForm, idempotencyKeyArg: trigger})
 	if code := r.at("error"); err == nil && code != nil && code != "expired_trigger_id" && code != "invalid_trigger_id" {
 		return fmt.Errorf("views.open is rejected: %v", r)
 	}
