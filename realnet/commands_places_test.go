@@ -48,8 +48,8 @@ func wantPlaces(t *testing.T) {
 		{[]string{"SignIn"}, "sim/internal/chatfuzz", "Command: chat.%s(", ``},
 		{[]string{"Subscription"}, "sim/internal/chatfuzz", ".%s()", ``},
 		{ofClients, "cmd/parley internal/terminal realnet/trust", "chat.%s{",
-			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe MarkPrivate`},
-		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand holdScheduled markPrivate`},
+			`Void HandleInteraction LinkProvider ApproveDevice CreateSinglePassword AskPushKey Subscribe Unsubscribe`},
+		{jsonNames(ofClients), "realnet/web/page", "{ %s: ", `handleInteraction setSlashCommand holdScheduled`},
 		{ofOperators, "cmd/parleyd internal/slack internal/terminal/departure internal/terminal/invites " +
 			"internal/terminal/overview realnet/trust", "chat.%s{",
 			`SetPassword SetDomain BeginOrder UpdateOrder EndProviderSession NoteRefusal NoteDelivery NoteSkipped RemoveEmoji
@@ -64,7 +64,7 @@ func wantPlaces(t *testing.T) {
 		{fieldsOf[chat.Message](), "internal/terminal/event", ".%s", `Index Time Date Chain Program Blocks`},
 		{events, "realnet/web/page", "'EVENT_KIND_%s'", `JOINED LEFT OWNER MEMBER INTERACTION REACTION_ADDED REACTION_REMOVED`},
 		{codes, "realnet/web/page", "%s", `E_ORDER_NOT_DUE E_ORDER_ENDED E_BAD_DOMAIN E_NO_DOMAIN E_BAD_FILE E_QUOTA E_BAD_IMPORT E_DEVICE_IN_USE
-			E_NOT_BLOCKED E_BAD_INVITE E_BAD_BLOCKS E_BAD_VALUE E_FORM_BUSY E_ITEM_GONE`},
+			E_NOT_BLOCKED E_BAD_INVITE E_BAD_BLOCKS`},
 	} {
 		source := strings.ToLower(sourceIn(t, place.paths))
 		source = strings.Join(strings.Fields(source), " ") // a formatter may break a line within a form

@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"parley/core/chat"
+	"parley/internal/testing/formbot"
 	"parley/internal/testing/tier"
 	"parley/realnet/client"
 	"parley/realnet/operator"
@@ -31,6 +32,8 @@ import (
 //	setting NAME VALUE  change a setting as an operator
 //	buttons BOT TOKEN ROOM SEQ TEXT
 //	                    as a bot, post a message with buttons, or edit message SEQ if that is not 0
+//	formbot start       start the app in package formbot
+//	formbot TEXT        require the next click or submission that it receives
 //	keep REGEX          set $KEPT to the first match in the last standard output
 //	write PATH TEXT     write one line to a private file
 //
@@ -47,6 +50,7 @@ func TestScripts(t *testing.T) {
 			"admin":   scriptCommand(1, makeAdmin),
 			"setting": scriptCommand(2, setAsOperator),
 			"buttons": scriptCommand(5, postButtons),
+			"formbot": scriptCommand(1, controlFormBot),
 			"keep":    scriptCommand(1, keepMatch),
 			"write":   scriptCommand(2, writeLine),
 		},
@@ -55,6 +59,14 @@ func TestScripts(t *testing.T) {
 
 // scriptServers is the key of a script's *servers value.
 type scriptServers struct{}
+
+// scriptBot is the key of a script's *formBot value.
+type scriptBot struct{}
+
+type formBot struct {
+	t testing.TB
+	*formbot.Bot
+}
 
 func setUpScript(env *testscript.Env) error {
 	t := env.T().(testing.TB)
@@ -68,6 +80,7 @@ func setUpScript(env *testscript.Env) error {
 	}
 	env.Defer(s.stop)
 	env.Values[scriptServers{}] = s
+	env.Values[scriptBot{}] = &formBot{t: t}
 	env.Vars = append(env.Vars, parleyEnv(env.WorkDir, s.addresses())...)
 	env.Setenv("NOWHERE", realnettest.FreeAddresses(t, 1)[0])
 	return nil
@@ -155,6 +168,17 @@ func postButtons(ts *testscript.TestScript, args []string) {
 	if reply, err := bot.Do(ctx, cmd); err != nil || reply.Code != "" {
 		ts.Fatalf("post buttons: %s %v", reply.Code, err)
 	}
+}
+
+func controlFormBot(ts *testscript.TestScript, args []string) {
+	bot := ts.Value(scriptBot{}).(*formBot)
+	if args[0] != "start" {
+		bot.Receives(args[0])
+		return
+	}
+	var err error
+	bot.Bot, err = ts.Value(scriptServers{}).(*servers).startFormBot(bot.t)
+	ts.Check(err)
 }
 
 func keepMatch(ts *testscript.TestScript, args []string) {

@@ -235,6 +235,12 @@ func (a *App) ReadLine() (string, error) { return a.Input().Line() }
 
 // Prompt reads a line of standard input. It prints the question first if standard input is a terminal.
 func (a *App) Prompt(ctx context.Context, question string) (string, error) {
+	line, err := a.PromptVerbatim(ctx, question)
+	return strings.TrimSpace(line), err
+}
+
+// PromptVerbatim is like Prompt, but keeps the spaces around the answer.
+func (a *App) PromptVerbatim(ctx context.Context, question string) (string, error) {
 	if a.StdinIsTerminal() {
 		fmt.Fprint(a.Stderr, question)
 	}
@@ -243,7 +249,8 @@ func (a *App) Prompt(ctx context.Context, question string) (string, error) {
 
 // PromptToken is like Prompt, but reads an invite, which an email client may have wrapped over several lines.
 func (a *App) PromptToken(ctx context.Context, question string) (string, error) {
-	return awaitAnswer(ctx, question, func() (string, error) { return a.Input().Token(a.Stderr, question) })
+	token, err := awaitAnswer(ctx, question, func() (string, error) { return a.Input().Token(a.Stderr, question) })
+	return strings.TrimSpace(token), err
 }
 
 func awaitAnswer(ctx context.Context, question string, read func() (string, error)) (string, error) {
@@ -259,7 +266,7 @@ func awaitAnswer(ctx context.Context, question string, read func() (string, erro
 		if errors.Is(err, io.EOF) {
 			err = problem.Usage("standard input ended at the prompt %q", strings.TrimSpace(question))
 		}
-		return strings.TrimSpace(line), err
+		return line, err
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}

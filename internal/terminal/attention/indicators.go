@@ -46,6 +46,13 @@ type UnreadThread struct {
 // IsUnread reports whether the conversation should be highlighted as unread.
 func (s Badge) IsUnread() bool { return s.Unread+s.Mentions > 0 || s.Added }
 
+// AddNotice counts an unseen notice about a failed click or command, which is as urgent as a direct message.
+func (s *Badge) AddNotice() {
+	s.Unread++
+	s.Personal = true
+	s.Here = true
+}
+
 // countsEveryMessage reports whether every message counts as unread at a notification level. At other levels, only
 // mentions count.
 func countsEveryMessage(level chat.NotifyLevel) bool {

@@ -140,9 +140,20 @@ func (s *Session) Badges(ctx context.Context, list []chat.Summary, seen attentio
 	for i, g := range gaps {
 		facts.Fill(g, pages[i])
 	}
+	var items []chat.PrivateItem
+	if !s.Settings.Stale { // they need a quorum
+		if items, err = s.PrivateItems(ctx); err != nil {
+			return nil, err
+		}
+	}
 	signs := make([]attention.Badge, len(list))
 	for i := range list {
 		signs[i] = facts.BadgeOf(&list[i], rules.Level(list[i].ID), seen)
+		for _, item := range items {
+			if item.Conversation == list[i].ID && item.Kind == chat.PrivateNotice && !item.Seen {
+				signs[i].AddNotice()
+			}
+		}
 	}
 	return signs, nil
 }

@@ -57,6 +57,7 @@ type Reader struct {
 	notifyCurrent bool
 
 	userGroupsChanged bool
+	privateChanged    bool
 }
 
 // Push is one item from the feed: an event, a live change, or the error that ended the feed.
@@ -287,6 +288,7 @@ func (r *Reader) Take(ctx context.Context, first Push) ([]event.Event, error) {
 		}
 		if !p.push.IsEvent() {
 			r.notifyCurrent = r.notifyCurrent && !p.push.NotifyChanged
+			r.privateChanged = r.privateChanged || p.push.NotifyChanged
 			r.erasuresPending = r.erasuresPending || p.push.Erased
 			r.userGroupsChanged = r.userGroupsChanged || p.push.UserGroupsChanged
 			if r.Live {

@@ -16,6 +16,19 @@ const freshInteraction = 30 * time.Second
 // Interact sends a click or a slash command that the user gave at the given time. The cluster rejects it a minute after
 // that, so it never runs late, however long it waits for a server or in the outbox.
 func (s *Session) Interact(ctx context.Context, c chat.Interact, at time.Time, d problem.Details) (replica.Reply, error) {
+	reply, err := s.interact(ctx, c, at, d)
+	// Below feature level 14, a command can't name its thread, and the bot answers outside it.
+	if c.Thread != 0 && problem.HasCode(err, string(replica.OlderServer)) {
+		c.Thread = 0
+		reply, err = s.interact(ctx, c, at, d)
+	}
+	if err == nil {
+		s.LastInteraction.Store(&reply.Result)
+	}
+	return reply, err
+}
+
+func (s *Session) interact(ctx context.Context, c chat.Interact, at time.Time, d problem.Details) (replica.Reply, error) {
 	c.Date = at.UnixMilli()
 	reply, err := s.SubmitAndWait(ctx, c, d)
 	// The monotonic clock can stop while the machine sleeps, and the wall clock can be set back.

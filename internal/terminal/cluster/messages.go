@@ -174,13 +174,18 @@ func (s *Session) fetchMessages(ctx context.Context, wanted wantedMessages) (map
 // and returns an empty reply if the account is not a member.
 func (s *Session) askOptional(ctx context.Context, q replica.Query) (replica.Reply, error) {
 	reply, err := s.Link.Ask(ctx, q, s.Settings.Stale)
-	switch {
-	case errors.As(err, new(*client.UnknownError)): // a query has no side effects, so report a plain timeout
-		return reply, problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{})
-	case reply.Code == string(chat.NotMember):
+	if reply.Code == string(chat.NotMember) {
 		return replica.Reply{}, nil
 	}
-	return reply, problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
+	return reply, queryError(reply, err)
+}
+
+// queryError returns the user-facing error for the outcome of a query, or nil.
+func queryError(reply replica.Reply, err error) error {
+	if errors.As(err, new(*client.UnknownError)) { // a query has no side effects, so report a plain timeout
+		return problem.Refusal(session.NotApplied, string(session.Timeout), problem.Details{})
+	}
+	return problem.OfOutcome(client.Outcome{Reply: reply, Err: err}, problem.Details{})
 }
 
 // LastMessage is a placeholder sequence number that means "the last message".

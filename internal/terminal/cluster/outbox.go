@@ -127,6 +127,9 @@ func (s *Session) Stopped(ctx context.Context) error {
 // IsReadMark reports whether an outbox entry only advances a read mark. The outcome of such an entry is not reported to
 // the user.
 func IsReadMark(line client.PendingLine) bool {
+	if mark, isPrivate := line.Command.(chat.MarkPrivate); isPrivate {
+		return !mark.Dismiss
+	}
 	c, _ := line.Command.(chat.MarkRead)
 	return chat.InfoOf(line.Command).Background && !c.Back
 }

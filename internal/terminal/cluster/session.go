@@ -57,6 +57,9 @@ type Session struct {
 
 	displayNames displayNameCache
 
+	// LastInteraction is the result of the last click, slash command or submission that Interact has sent.
+	LastInteraction atomic.Pointer[chat.Result]
+
 	initialOutbox []client.PendingLine // outbox entries left by earlier processes
 	stopNotes     chan struct{}        // closed to stop handleNotes; nil if it is not running
 	notesDone     chan struct{}        // closed when handleNotes has returned

@@ -25,6 +25,8 @@ var (
 type Question struct {
 	Prompt string
 	Secret bool // not echoed, not in the history
+	// Initial is the text that the line starts with.
+	Initial string
 	// Private says at Enter whether the line stays out of the history. It may be nil.
 	Private func(line string) bool
 	// Vanish says at Enter whether the prompt and what was typed are taken off the screen: a message
@@ -132,6 +134,7 @@ func (e *Editor) run() {
 				return
 			}
 			e.open, e.question, e.line, e.garbled = true, q, lineBuffer{cut: e.line.cut}, false
+			e.line.set(q.Initial)
 			e.recall.begin()
 		case <-withdraw:
 			e.answer(Answer{Err: errWithdrawn})

@@ -2,8 +2,6 @@
 package event
 
 import (
-	"slices"
-
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/format"
@@ -166,7 +164,7 @@ func (e *Event) Follow(edit *Event) (replaced bool) {
 		replaced = e.Body != edit.Body
 		e.Body, e.Files, e.Edited, e.Mention = edit.Body, edit.Files, true, edit.Mention || e.QuotesMe
 		e.RemovedBy, e.AuthorErased = edit.RemovedBy, edit.AuthorErased
-		replaced = replaced || !slices.Equal(e.Buttons, edit.Buttons)
+		replaced = replaced || !sameButtons(e.Buttons, edit.Buttons)
 		e.Buttons = edit.Buttons
 		e.Version = edit.Version
 		e.MentionTold = edit.MentionTold

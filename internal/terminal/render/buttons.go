@@ -2,6 +2,7 @@ package render
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"parley/internal/terminal/event"
@@ -14,6 +15,8 @@ func ButtonText(b event.Button) string {
 	switch {
 	case b.Unavailable:
 		label += " (not available)"
+	case b.Input != nil:
+		label += " (menu)"
 	case b.URL != "":
 		label += " (link)"
 	}
@@ -23,12 +26,16 @@ func ButtonText(b event.Button) string {
 // buttonRow returns the line that follows a message with buttons, including its leading newline. It names the message's
 // number, which a click needs. Scripts read buttons from JSON.
 func (p Painter) buttonRow(e *event.Event) string {
-	if len(e.Buttons) == 0 || !p.HumanReadable {
+	return p.clickRow(strconv.FormatUint(e.Seq, 10), e.Buttons)
+}
+
+func (p Painter) clickRow(number string, buttons []event.Button) string {
+	if len(buttons) == 0 || !p.HumanReadable {
 		return ""
 	}
-	parts := make([]string, len(e.Buttons))
-	for i, b := range e.Buttons {
+	parts := make([]string, len(buttons))
+	for i, b := range buttons {
 		parts[i] = ButtonText(b)
 	}
-	return fmt.Sprintf("\n%sclick %d: %s", activityPrefix, e.Seq, strings.Join(parts, " "))
+	return fmt.Sprintf("\n%sclick %s: %s", activityPrefix, number, strings.Join(parts, " "))
 }

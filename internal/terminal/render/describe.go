@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parley/core/chat"
+	"parley/internal/terminal/event"
 	"parley/internal/terminal/problem"
 )
 
@@ -157,7 +158,12 @@ func describeCommand(cmd chat.Command) (string, problem.Details) {
 	case chat.SetSlashCommand:
 		return "bot command " + ifElse(c.Remove, "remove ", "add ") + c.Command.Name,
 			problem.Details{Name: c.Command.Bot, Bot: true, Command: c.Command.Name}
+	case chat.MarkPrivate:
+		return ifElse(c.Dismiss, "dismiss ", "mark as seen ") + event.PrivateRef(c.ID), problem.Details{}
 	case chat.Interact:
+		if ref := event.PrivateRef(c.Item); c.Item != 0 {
+			return ifElse(c.Submit, "submit the form "+ref, fmt.Sprintf("click %s %d", ref, c.Button+1)), problem.Details{}
+		}
 		return ifElse(c.Seq == 0, "slash "+c.Command, fmt.Sprintf("click %d %d", c.Seq, c.Button+1)),
 			problem.Details{Name: c.In.Name, Seq: c.Seq, Command: c.Command}
 	case chat.ChangeUserGroup:

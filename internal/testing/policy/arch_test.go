@@ -100,6 +100,7 @@ var rooms = []room{
 	{name: "internal/testing/mentiontest"},
 	{name: "internal/testing/whentest"},
 	{name: "internal/testing/attentiontest", ours: "core/chat core/replica"},
+	{name: "internal/testing/formbot", modules: websocket},
 	{name: "internal/text/slackid"},
 	{name: "internal/testing/webfailover", std: coreStd},
 	{name: "internal/testing/tier"},
@@ -306,7 +307,7 @@ var rooms = []room{
 		modules: "google.golang.org/grpc"},
 
 	// Tests only: they run the commands as processes.
-	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge core/chat core/replica realnet realnet/operator realnet/client internal/testing/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
+	{name: "realnet/web/browser", tests: "cmd/parleybench/gauge internal/testing/formbot core/chat core/replica realnet realnet/operator realnet/client internal/testing/pushtest realnet/realnettest github.com/johannesboyne/gofakes3 golang.org/x/text " + examples + " " + chromedp + " " + websocket},
 	{name: "realnet/monitor", ours: "internal/server/latency core/raft core/replica realnet/wire",
 		modules: "github.com/prometheus/client_golang golang.org/x/net", tests: "internal/testing/refpage"},
 	{name: "internal/testing/released", tests: "core/chat core/replica core/store core/session sim/plan internal/auth/totp internal/auth/openid internal/testing/passkeytest " +
@@ -386,23 +387,24 @@ var rooms = []room{
 	{name: "internal/terminal/cluster", ours: "internal/sys/tzdb " + inTerminal("app attention event exit format problem profile render safe") +
 		"internal/sys/onpanic internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/terminal/shell internal/auth/totp core/raft " +
 		"internal/text/markup core/chat core/replica core/session realnet/client realnet/trust"},
+	{name: "internal/terminal/botform", ours: inTerminal("cluster event exit problem profile safe") + "core/chat"},
 	{name: "cmd/parley/internal/demo", ours: inTerminal("app exit problem render") +
 		"core/chat core/raft core/replica linearizability realnet realnet/serverdir realnet/client " +
 		"internal/sys/process realnet/loopback realnet/recording realnet/trust"},
 	{name: "cmd/parley/internal/check", ours: inTerminal("app exit problem render safe") +
 		"linearizability realnet/progress", modules: "github.com/spf13"},
-	{name: "cmd/parley/internal/linemode", ours: inTerminal("app attention cluster editor event exit format problem profile render safe textinput") +
+	{name: "cmd/parley/internal/linemode", ours: inTerminal("app attention botform cluster editor event exit format problem profile render safe textinput") +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname realnet/emoji realnet/client realnet/progress",
 		tests: inParley("verbs") + "core/session internal/testing/attentiontest realnet/realnettest realnet/trust"},
 	{name: "cmd/parley/internal/hideterm", std: "syscall"},
-	{name: "cmd/parley/internal/tui", ours: inTerminal("app attention cluster editor event exit format problem localfile profile render safe textinput") + "internal/text/when " +
+	{name: "cmd/parley/internal/tui", ours: inTerminal("app attention botform cluster editor event exit format problem localfile profile render safe textinput") + "internal/text/when " +
 		inParley("hideterm linemode") + "internal/text/safename internal/terminal/textio realnet/client " +
 		"cmd/internal/suggest internal/sys/onpanic core/chat core/replica internal/text/accountname internal/text/emojiname internal/text/markup",
 		modules: "charm.land github.com/charmbracelet",
 		tests:   "internal/testing/attentiontest realnet/client realnet/realnettest"},
 	{name: "cmd/parley/internal/mcp", ours: inTerminal("cluster event exit format problem render safe textinput") +
 		"core/chat core/replica realnet/client", modules: mcpSDK + " github.com/google/jsonschema-go"},
-	{name: "cmd/parley/internal/verbs", ours: "internal/sys/tzdb " + inTerminal("app attention cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
+	{name: "cmd/parley/internal/verbs", ours: "internal/sys/tzdb " + inTerminal("app attention botform cluster editor event exit format geotag localfile problem profile render safe textinput") + "internal/text/when " +
 		inParley("check demo linemode mcp tui") + "internal/text/settingtext " +
 		"internal/terminal/botsetup internal/terminal/departure internal/terminal/invites internal/terminal/overview internal/text/safename internal/terminal/shell " +
 		"internal/slack/exporter internal/text/accountname internal/text/emojiname internal/text/markup internal/auth/totp internal/text/textfile " +
@@ -412,7 +414,7 @@ var rooms = []room{
 	{name: "cmd/parley", ours: inParley("verbs")},
 	{name: "cmd/parley/e2e",
 		tests: inTerminal("app cluster exit format profile render") + inParley("verbs demo") + testscript + " " + mcpSDK + " " +
-			"cmd/internal/hinttest internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/store core/session linearizability realnet realnet/operator realnet/serverdir realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
+			"cmd/internal/hinttest internal/testing/formbot internal/auth/totp internal/auth/openid realnet/wire core/chat core/raft core/replica core/store core/session linearizability realnet realnet/operator realnet/serverdir realnet/backup realnet/client realnet/realnettest realnet/trust realnet/web"},
 
 	// Each package of the server program imports only those that stand above it here.
 	{name: "cmd/parleyd/internal/servertest"},

@@ -171,13 +171,21 @@ func (m *shell) question() editor.Question {
 	link := m.Link
 	prompt, secret := d.prompt()
 	q := editor.Question{Prompt: prompt, Secret: secret, Private: d.private}
+	if d.mode == atField {
+		q.Initial = d.field.Initial
+		q.Private = func(string) bool { return true }
+		return q
+	}
 	if !d.terminal || secret || d.me == "" {
 		return q
 	}
 	announce := m.announceTyping()
 	q.Vanish = d.echoesAsMessage
 	q.Edited = func(line string) {
-		m.tasks.post(m.keyPressed)
+		m.tasks.post(func() {
+			m.private.hasTyped = line != ""
+			m.keyPressed()
+		})
 		announce(line)
 	}
 	q.Complete = m.completer(d, link)

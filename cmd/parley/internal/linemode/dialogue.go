@@ -12,6 +12,7 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/terminal/attention"
+	"parley/internal/terminal/botform"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/exit"
@@ -52,6 +53,7 @@ type Dialogue struct {
 	question *question      // atQuestion
 
 	confirming  *confirmation // atPlan
+	field       *fieldWanted  // atField
 	deletesWith string        // the password of a \delete that may still need a 2FA code
 	erases      bool          // the last \delete had --erase
 
@@ -104,6 +106,7 @@ const (
 	atPaste                // several lines: y
 	atQuestion             // a new account with an old name, or @channel in a large room: y
 	atPlan                 // what cannot be undone: y, or a name
+	atField                // a field of a bot's form or menu
 	atPresent              // \passwd: the present password
 	atNew                  // \passwd: the new one
 	atNewAgain             // \passwd: again
@@ -271,6 +274,8 @@ func (d *Dialogue) prompt() (text string, secret bool) {
 		return render.AskDelete, false
 	case atQuestion:
 		return d.question.text + " [y/N]: ", false
+	case atField:
+		return d.field.Prompt, false
 	case atPlan:
 		return d.confirming.plan.Prompt(), false
 	case atPaste:
@@ -359,6 +364,12 @@ func (d *Dialogue) take(in input) []Action {
 		return d.membersCounted(in)
 	case jobDone:
 		return d.jobDone(in)
+	case privateCame:
+		return d.privateCame(&in.item)
+	case fieldWanted:
+		return d.askField(in)
+	case fieldPaused:
+		return d.answerField(in.text, botform.ErrPaused)
 	case marksMoved:
 		return d.marksMoved(in)
 	case feedOver:
@@ -428,6 +439,8 @@ func (d *Dialogue) interrupt() []Action {
 		return d.answerQuestion("")
 	case atPlan:
 		return d.answerPlan("")
+	case atField:
+		return d.answerField("", botform.ErrPaused)
 	case atPresent, atNew, atNewAgain:
 		return d.unchanged("interrupted")
 	}
@@ -452,6 +465,8 @@ func (d *Dialogue) typed(line string) []Action {
 		return d.answerQuestion(line)
 	case atPlan:
 		return d.answerPlan(line)
+	case atField:
+		return d.answerField(line, nil)
 	case atQuery:
 		return d.work(showNames{strings.TrimSpace(line)})
 	case atConfirm:

@@ -117,6 +117,7 @@ const keyMarkInterval = time.Second
 // keyPressed marks shown messages as read before the line is finished, because typing a reply can take longer than the
 // push notification delay.
 func (m *shell) keyPressed() {
+	m.markPrivateItems()
 	d := &m.dialogue
 	if d.mode == atWork && d.reading.IsDue() && time.Since(m.markedByKey) >= keyMarkInterval {
 		m.markedByKey = time.Now()

@@ -14,6 +14,7 @@ import (
 	"parley/internal/sys/onpanic"
 	"parley/internal/terminal/app"
 	"parley/internal/terminal/attention"
+	"parley/internal/terminal/botform"
 	"parley/internal/terminal/cluster"
 	"parley/internal/terminal/editor"
 	"parley/internal/terminal/event"
@@ -95,6 +96,8 @@ type (
 		Deselects bool
 		Prompt    string // a question awaiting Answer or Interrupt
 		Secret    bool
+		// Field is set if the prompt asks for a field of a form or a menu. PauseForm leaves such a prompt.
+		Field *botform.Question
 
 		// UnreadFrom is the first message that the command marked as unread, or zero if there is none.
 		UnreadFrom event.MessageID
@@ -315,6 +318,9 @@ func (s *Screen) report() {
 		d.lastCall = Call{}
 	case d.mode != atWork && d.mode != busy && !m.asked:
 		p.Prompt, p.Secret = d.prompt()
+		if d.mode == atField {
+			p.Field = &d.field.Question
+		}
 		m.asked = true
 	case len(p.Lines) == 0:
 		return

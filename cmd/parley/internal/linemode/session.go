@@ -141,6 +141,7 @@ func (m *shell) attach() {
 			m.attached(ctx, err)
 			m.readUserGroups()
 			m.readBotCommands()
+			m.readPrivateItems()
 			m.used()
 		})
 	})
@@ -284,6 +285,9 @@ func (m *shell) received(p cluster.Push) {
 	}
 	m.showLive()
 	m.followUserGroups(events)
+	if m.reader.TakePrivateChanged() {
+		m.readPrivateItems()
+	}
 	m.feedFailed(err)
 }
 

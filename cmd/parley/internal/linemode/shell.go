@@ -58,6 +58,7 @@ type shell struct {
 	typists     typists
 	userGroups  *userGroups
 	botCommands botCommands
+	private     privateState
 
 	reconnections cluster.Reconnections
 
@@ -199,6 +200,7 @@ func (m *shell) run() error {
 		} else {
 			m.console.status(m.dialogue.paint.Typists(m.typists.at(&m.dialogue, time.Now())))
 		}
+		m.offerForm()
 		m.askNext()
 		if m.ending {
 			break
@@ -248,6 +250,7 @@ func (m *shell) typed(line editor.Answer) {
 	late := m.late && !line.Between
 	if !line.Between {
 		m.asked, m.late = false, false
+		m.private.hasTyped = false
 	}
 	switch {
 	case late && line.Err == nil && !m.secret:
@@ -364,6 +367,10 @@ func (m *shell) act(a Action) error {
 		m.later(func(ctx context.Context) input { return m.findRoom(ctx, a.line, recall) })
 	case runJob:
 		m.startJob(a)
+	case runAsking:
+		m.startJob(runJob{do: a(m.formTerminal())})
+	case fieldAnswer:
+		a.to <- a
 	case runTransfer:
 		m.startTransfer(a.runJob)
 	case alert:

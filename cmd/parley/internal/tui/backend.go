@@ -25,6 +25,8 @@ type backend interface {
 	Do(linemode.Command)
 	Answer(text string)
 	Interrupt()
+	PauseForm(text string)
+	MarkSeen(privateItem uint64)
 	IsVerb(word string) bool
 	IsBotCommand(word string) bool
 	VerbNames() []string

@@ -194,6 +194,7 @@ func (m *model) resetAfterRestore() {
 	m.completion = completion{}
 	m.recentPanes = nil
 	m.typists = nil
+	m.privateItems = nil
 	m.scheduling.items = nil
 	m.list.requests = throttle{}
 	m.list.unreadState = unreadState{changed: true}

@@ -52,9 +52,12 @@ type model struct {
 	marks             readMarks
 	forwards          linkedMessageCache
 	scheduling        scheduledState
+	privateItems      []*privateItem
 
 	dialogs []*dialog // a stack; the last dialog is shown and has focus
 	output  output
+	// fieldPrompt is the dialog for a field of a form, until the next prompt or the end of the command. It may be nil.
+	fieldPrompt *dialog
 	// lastResults is the search or message list from which the user last opened a result. It is nil until then.
 	lastResults *resultList
 	state       linemode.State
@@ -173,6 +176,10 @@ func (m *model) handleBackendMsg(msg tea.Msg) {
 		}
 	case cluster.UserGroups:
 		m.userGroups = msg
+	case linemode.PrivateItems:
+		m.setPrivateItems(msg)
+	case linemode.FormOpened:
+		m.offerForm(msg)
 	case linemode.Alert:
 		m.cmds = append(m.cmds, tea.Raw(string(msg)))
 	case linemode.Attached:

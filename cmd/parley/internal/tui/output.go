@@ -62,7 +62,9 @@ func (m *model) handlePrinted(p linemode.CommandOutput) {
 	case len(p.Lines) > 0:
 		m.print(p.Lines...)
 	}
-	if p.Prompt != "" {
+	if p.Field != nil {
+		m.showFieldPrompt(p.Field)
+	} else if p.Prompt != "" {
 		m.showVerbPrompt(p)
 	}
 	if p.UnreadFrom.Seq != 0 {
@@ -70,6 +72,7 @@ func (m *model) handlePrinted(p linemode.CommandOutput) {
 	}
 	if p.Ends != nil {
 		m.list.stale.all = true
+		m.endFieldPrompts()
 	}
 }
 

@@ -59,7 +59,8 @@ type pane struct {
 	// These fields hold the pane's geometry and rendered rows. They are recomputed after every update.
 	x, width, height int // height counts only message rows
 	rows             []row
-	offset           int // index of the first visible row
+	offset           int            // index of the first visible row
+	noticeRows       map[uint64]int // the last row of each unread notice, by ID
 }
 
 // skipMode determines whether the messages above the view count as read after a jump to the end.

@@ -74,6 +74,7 @@ func (m *model) noteShown(p *pane) {
 		return
 	}
 	m.noteReplies(p)
+	m.markNoticesSeen(p)
 	if !p.hasUnreadAbove() || p.skipMode != skipNone {
 		m.advanceRead(p)
 	}

@@ -63,12 +63,20 @@ func (m *model) layOutRows(p *pane) {
 	}
 	previous := &message{}
 	awaitsNew := p.showNewDivider
+	p.noticeRows = map[uint64]int{}
+	private := m.privateItemsIn(p)
 	for _, msg := range p.messages {
+		rowsBefore := len(p.rows)
+		private = m.addPrivateItems(p, private, msg.Seq)
+		if len(p.rows) > rowsBefore { // the next message needs its own heading
+			previous = &message{Event: event.Event{Seq: previous.Seq, Date: previous.Date, Notice: !msg.Notice}}
+		}
 		isNew := awaitsNew && msg.Seq > p.newDividerAfter && !msg.Own()
 		awaitsNew = awaitsNew && !isNew
 		m.addMessage(p, previous, msg, isNew)
 		previous = msg
 	}
+	m.addPrivateItems(p, private, seqAfterAll)
 	for _, o := range m.outgoingIn(p) {
 		for _, line := range m.outgoingLines(o, p.width-2) {
 			p.rows = append(p.rows, row{text: line, seq: seqAfterAll})

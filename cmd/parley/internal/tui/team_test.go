@@ -216,6 +216,8 @@ func (w *team) Do(c linemode.Command) {
 	_ = w.note(c.Name, c.Root, c.Line)
 }
 
+func (w *team) PauseForm(text string)       { _ = w.note("pause", text) }
+func (w *team) MarkSeen(id uint64)          { _ = w.note("seen", id) }
 func (w *team) Answer(text string)          { _ = w.note("answer", text) }
 func (w *team) Interrupt()                  { _ = w.note("interrupt") }
 func (w *team) typing(replica.Typing) error { return nil }

@@ -45,6 +45,7 @@ func (m *model) recountUnread() {
 		c.indicator = l.facts.BadgeOf(&c.Summary, l.rules.Level(c.ID), m.marks.Replies())
 		c.addedBadgeCleared = c.addedBadgeCleared && c.Added
 		c.indicator.Added = c.indicator.Added && !c.addedBadgeCleared
+		m.countNotices(c)
 		l.mentions += c.indicator.Mentions
 		l.threads += c.indicator.Threads
 		c.section = l.facts.Preferences.SectionOf(&c.Summary)

@@ -72,7 +72,7 @@ func printHistory(ctx context.Context, s *cluster.Session, q replica.History, li
 	if err != nil {
 		return nil, err
 	}
-	return list, printMessages(s, p, list)
+	return list, printWithPrivate(ctx, s, p, list, q.Before == 0)
 }
 
 // printMessages prints messages with their numbers.

@@ -29,7 +29,8 @@ func readCommand(a *app.App) *cobra.Command {
 		Args: args(cobra.MaximumNArgs(1)),
 		Long: `Show the messages that have not been printed yet and mark them as read on all
 your devices (see parley unread). To read a single conversation, pass a user
-(alice), a room ('#ops') or a group DM (ada,bob).
+(alice), a room ('#ops') or a group DM (ada,bob). Bots' unseen private replies
+follow the messages.
 
 With --since, the command shows the conversation's messages after that number,
 even if they were printed before.`,
@@ -53,7 +54,10 @@ even if they were printed before.`,
 				}
 				return err
 			}
-			return readNew(cmd.Context(), s, o)
+			if err := readNew(cmd.Context(), s, o); err != nil {
+				return err
+			}
+			return printUnseenPrivate(cmd.Context(), s, o.with, o.peek)
 		},
 	}
 	cmd.Flags().BoolVar(&unread, "unread", false, "show messages that have not been printed yet (the default)")

@@ -19,18 +19,27 @@ import (
 	"parley/internal/terminal/safe"
 )
 
-// interactionVerbs are the command table's entries for bots' buttons and slash commands.
+// interactionVerbs are the command table's entries for bots' buttons, slash commands and forms.
 var interactionVerbs = []verb{
 	{use: "click CONV NUMBER BUTTON", short: "Click a button on a bot's message", group: groupMessages,
 		arguments: oneMessage, command: clickCommand,
 		line: `\click N BUTTON`, help: "click a button, by its number or label", section: linemode.InConversation,
-		typed:    handleClickLine,
-		examples: []string{"parley click '#ops' 12 1", "parley click '#ops' 12 Approve --yes"}},
+		typed: handleClickLine,
+		examples: []string{"parley click '#ops' 12 1", "parley click '#ops' 12 Approve --yes",
+			"parley click '#ops' 12 Status --value Resolved"}},
 	{use: "slash CONV /COMMAND [TEXT…]", short: "Send a slash command to a bot", group: groupMessages,
 		arguments: []argument{argConversation, argText}, command: slashCommand,
 		line: `\slash [/NAME TEXT]`, help: "list bots' commands, or send one; /NAME also works",
 		section: linemode.InConversation, typed: handleSlashLine,
 		examples: []string{"parley slash '#ops' /deploy api v2"}},
+	{use: "form [ID]", short: "Fill in a bot's form", group: groupMessages, command: formCommand,
+		line: `\form [ID]`, help: "fill in a bot's form", section: linemode.Anywhere, typed: handleFormLine,
+		examples: []string{"parley form", "parley form p12 --set 'Title=Disk full' --set Severity=High --submit"}},
+	{use: "private [CONV]", short: "List bots' private replies and open forms", group: groupMessages,
+		arguments: []argument{argConversation}, command: privateCommand,
+		line: `\private [dismiss ID]`, help: "list what only you can see, or remove one item", section: linemode.Anywhere,
+		typed:    handlePrivateLine,
+		examples: []string{"parley private", "parley private '#ops'", "parley private --dismiss p12"}},
 	{use: "bot command", short: "Manage bots' slash commands", command: parentCommand},
 	{use: "bot command add BOT /COMMAND [DESCRIPTION…]", short: "Register a slash command for a bot",
 		arguments: []argument{argPerson}, command: addSlashCommand,
@@ -41,18 +50,32 @@ var interactionVerbs = []verb{
 }
 
 func slashCommand(a *app.App) *cobra.Command {
-	return &cobra.Command{
+	var thread messageFlag
+	cmd := &cobra.Command{
 		Args: args(cobra.MinimumNArgs(2)),
 		Long: `Send a slash command to the bot that it is registered for. The other members of
-the conversation do not see it. parley bot command list shows the commands.
+the conversation see it only if the bot answers in public. parley bot command
+list shows the commands. At a terminal, a private reply is printed and a form is
+opened if the bot responds within --wait.
 
 A command that does not reach the bot within a minute is dropped, even if it is
 still in the outbox.`,
 		Annotations: map[string]string{takesText: "CONV /COMMAND"},
-		RunE: func(cmd *cobra.Command, list []string) error {
-			return runSingle(cmd.Context(), a, sendSlash(format.Bare(list[0]), list[1], strings.Join(list[2:], " "), time.Now()))
-		},
 	}
+	run := addWaitFlag(cmd, a)
+	cmd.RunE = func(_ *cobra.Command, list []string) error {
+		at := time.Now()
+		return run(func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
+			name := format.Bare(list[0])
+			root, err := thread.resolve(ctx, s, name, "")
+			if err != nil {
+				return cluster.JobResult{}, err
+			}
+			return sendSlash(name, root, list[1], strings.Join(list[2:], " "), at)(ctx, s)
+		})
+	}
+	cmd.Flags().Var(&thread, "thread", "send it in the thread of message `NUMBER` (or last)")
+	return cmd
 }
 
 // handleSlashLine handles \slash in line mode, and a bot's command that was typed directly.
@@ -64,12 +87,13 @@ func handleSlashLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 	case d.Conversation() == "":
 		return d.Invalid(c.Line, noConversationHint)
 	}
-	return d.Run(sendSlash(d.Conversation(), name, strings.TrimSpace(text), d.TypedAt()))
+	return d.Run(sendSlash(d.Conversation(), d.Thread(), name, strings.TrimSpace(text), d.TypedAt()))
 }
 
-func sendSlash(conversation, name, text string, at time.Time) cluster.Job {
+func sendSlash(conversation string, root uint64, name, text string, at time.Time) cluster.Job {
 	return withValidAddress(conversation, func(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-		c := chat.Interact{In: chat.ParseWhere(s.WholeName(conversation)), Command: botsetup.CommandName(name), Text: text}
+		c := chat.Interact{In: chat.ParseWhere(s.WholeName(conversation)), Thread: root,
+			Command: botsetup.CommandName(name), Text: text}
 		if err := (chat.SlashCommand{Name: c.Command}).Check(); err != nil {
 			return cluster.JobResult{}, problem.Usage("%v", err)
 		}

@@ -48,7 +48,10 @@ followed threads have unread replies.`,
 			return runSingle(cmd.Context(), a, func(
 				ctx context.Context, s *cluster.Session,
 			) (cluster.JobResult, error) {
-				return cluster.JobResult{}, showUnread(ctx, s, name)
+				if err := showUnread(ctx, s, name); err != nil {
+					return cluster.JobResult{}, err
+				}
+				return cluster.JobResult{}, printUnseenPrivate(ctx, s, name, false)
 			})
 		},
 	}
