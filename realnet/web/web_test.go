@@ -131,7 +131,7 @@ func TestPageSize(t *testing.T) {
 		}
 	}
 	within("until the page runs", byPart[""], 120_000)
-	within("with the background fetches", total-byPart["admin"]-byPart["admin_dialogs"], 265_000)
+	within("with the background fetches", total-byPart["admin"]-byPart["admin_dialogs"], 272_000)
 	delete(byPart, "")
 	for _, part := range slices.Sorted(maps.Keys(byPart)) {
 		within("the part "+part, byPart[part], 32_000)

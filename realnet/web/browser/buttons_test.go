@@ -100,8 +100,8 @@ func TestButtonsAndBotCommands(t *testing.T) {
 	ada.sees("dialog p", "Did you mean /ship-2?")
 }
 
-// When a bot is down, the line below its button changes and its command comes back, also in a conversation that the user
-// has left in the meantime.
+// When a bot is down, a notice appears below its button and its command comes back, also in a conversation that the user
+// has left in the meantime. The notices count as unread until they have been on screen, and then stay.
 func TestDroppedClickAndCommandAreShown(t *testing.T) {
 	tier.Nightly(t, "page")
 	c, ada := startTeam(t, 1)
@@ -117,9 +117,13 @@ func TestDroppedClickAndCommandAreShown(t *testing.T) {
 
 	defer func(usual time.Duration) { *patience = usual }(*patience)
 	*patience += chat.InteractionLifeMs * time.Millisecond
-	ada.sees(".body", "Your command /ship")
+	ada.until("document.title.startsWith('(2)')")
 	ada.openConversation("#general")
-	ada.sees(".bot-buttons small", "“Approve”: Your click in #general did not reach deploy")
+	ada.sees("li:has(.bot-buttons button) + li .private", "Your click in #general did not reach deploy")
+	ada.seesNo("article[id] .bot-buttons small:not(:empty)")
+	ada.until("!document.title.startsWith('(')")
 	ada.sees(".returned", "/ship v2Your command /ship in #general did not reach deploy")
 	ada.look("dropped-click")
+	ada.reloadAndWait()
+	ada.until("all('.private').length === 2 && !document.title.startsWith('(')")
 }

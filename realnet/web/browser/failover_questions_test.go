@@ -138,6 +138,7 @@ var waysToAsk = map[string]struct {
 	"listMessages":       {[]string{"Mentions"}, "the invoice is a zebra"},
 	"listPeople":         {[]string{"Directory"}, "Bob Berg"},
 	"listSlashCommands":  {[]string{"askNow({ listSlashCommands: {} })"}, ""},
+	"listPrivate":        {[]string{"askNow({ listPrivate: {} })"}, ""},
 	"listMailFailures":   {[]string{"#/admin/email"}, "in the queue"},
 	"listReports":        {[]string{"#/admin/reports"}, ""},
 	"listRoomReminders":  {[]string{"Later"}, "New reminder"},
@@ -277,7 +278,7 @@ func TestChangeSurvivesFailoverOnce(t *testing.T) {
 	ada.is("trap.sent === 0")
 
 	ada.setTrap("tryNotify", "answer")
-	ada.is("await import('/net/sender.js').then(({ callOnce }) => void callOnce({ tryNotify: {} }).catch((e) => trap.code = e.code)) ?? true")
+	ada.is("await importFile('parts/notifications/call_once.js').then(({ callOnce }) => void callOnce({ tryNotify: {} }).catch((e) => trap.code = e.code)) ?? true")
 	c.freezeTrapped(ada)
 	ada.until("trap.code === 'E_UNKNOWN'")
 	ada.isOnline(true)

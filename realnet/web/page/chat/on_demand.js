@@ -75,6 +75,7 @@ export const uploading = loader('upload', () => import('../parts/upload/upload.j
 export const writing = loader('writing', () => import('../parts/writing/writing.js'));
 export const showHelp = async () => (await writing()).showHelp();
 export const fileViews = loader('files', () => import('../parts/files/files.js'));
+export const botViews = loader('bots', () => import('../parts/bots/bots.js'));
 export const richViews = loader('rich', () => import('../parts/rich/rich.js'));
 
 /**
@@ -99,6 +100,7 @@ function drawingWith(loadPart) {
 }
 
 export const withViews = drawingWith(fileViews);
+export const withBotViews = drawingWith(botViews);
 export const withRichViews = drawingWith(richViews);
 
 on('earlierVote', ({ in: where, seq, emoji }, meaning) =>
@@ -110,7 +112,7 @@ on('earlierVote', ({ in: where, seq, emoji }, meaning) =>
 // startListeners loads the on-demand modules that only listen for events. It retries until it succeeds, because no user
 // action would load them.
 function startListeners() {
-  Promise.all([notifying(), erasing(), writing(), resuming(), scheduling()]).catch(() => {
+  Promise.all([notifying(), erasing(), writing(), resuming(), scheduling(), botViews()]).catch(() => {
     clearTimeout(startTimer);
     startTimer = setTimeout(startListeners, 10000);
   });
@@ -118,8 +120,8 @@ function startListeners() {
 
 // prefetch downloads the on-demand modules into the browser's cache while the origin server is reachable, which also
 // works without a service worker. It also starts the modules that listen for events: upload (pasted or dropped files),
-// notifications (messages), writing (keys), offline (the conversation list), later (scheduled messages and reminders)
-// and erasure.
+// notifications (messages), writing (keys), offline (the conversation list), later (scheduled messages and reminders),
+// bots (private replies and forms) and erasure.
 export const prefetch = () =>
   Promise.allSettled([
     uploading(),

@@ -19,7 +19,7 @@ import { isOnlyEmoji } from './lone_emoji.js';
 import { mentionsReader } from './markup.js';
 import { keywordHits, markMentions } from './mentions.js';
 import { renderNotice } from './notices.js';
-import { scheduling, withRichViews } from './on_demand.js';
+import { scheduling, withBotViews, withRichViews } from './on_demand.js';
 import { REMINDER_AUTHOR, authorOf, avatarOf, hasAccount, headingOf, labelOf, nameOf, showPerson } from './people.js';
 import { linkToMessage, linkToThread } from './places.js';
 import { ACTIONS, offerActions, renderReactions } from './row_actions.js';
@@ -242,7 +242,7 @@ function drawMessage(message, row, act) {
   const card = poll && message.querySelector(':scope > .body');
   if (card) withRichViews(card, (loaded) => loaded.drawPoll(card, row));
   const buttons = /** @type {HTMLElement | null} */ (message.querySelector(':scope > .bot-buttons:empty'));
-  if (buttons) withRichViews(buttons, (loaded) => loaded.drawButtons(buttons, row, message.id));
+  if (buttons) withBotViews(buttons, (loaded) => loaded.drawButtons(buttons, row, message.id));
   setStops(message, message.contains(document.activeElement) ? 0 : -1);
   return message;
 }

@@ -23,6 +23,7 @@ import { countsAll, markOf, streamKey } from './unread.js';
  * @property {(id: number) => Alerts} alertsOf
  * @property {(key: string) => string} choiceOf
  * @property {{conversation: number, root: number}[]} drafts
+ * @property {number[]} [unreadNotices] the conversation of each unread notice about a failed click or command
  * @property {number} open the ID of the open conversation, or 0
  */
 /**
@@ -110,15 +111,20 @@ function countIn(c, withNews, all, facts) {
   // The unread thread replies that aren't already included in the conversation's message count below.
   const replies = inThreadsOnly + (all ? 0 : inBoth.length);
   const messages = all ? facts.unread.count(c, 0, markOf(c)).n : 0;
+  const notices = sum(facts.unreadNotices ?? [], (id) => id === c.id);
   const personal =
-    mentionsOutside + unfollowed.length + inThreadsOnly + sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
+    notices +
+    mentionsOutside +
+    unfollowed.length +
+    inThreadsOnly +
+    sum(inBoth, ({ seq }) => !listed.some((m) => m.seq === seq));
   return {
-    messages,
+    messages: messages + notices,
     replies,
     threads,
     personal,
     mentions: mentionsOutside + fresh.length,
-    total: Math.max(all ? messages + replies + unfollowed.length : 0, personal),
+    total: Math.max(all ? messages + notices + replies + unfollowed.length : 0, personal),
     // The thread to open for the unread messages. It is 0 if the conversation itself has any, or if there are none.
     root: messages || mentionsOutside ? 0 : (fresh.at(-1)?.replyTo ?? threads.at(0)?.root ?? 0),
   };

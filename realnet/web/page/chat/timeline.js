@@ -308,7 +308,9 @@ export class Timeline {
         (row, old) =>
           typeof row === 'string'
             ? el('li', el('p.line.replies-begin', row))
-            : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq), old),
+            : 'render' in row
+              ? row.render(old ?? el('li'))
+              : renderRow(row, this.#scroller.idPrefix + row.seq, (action) => this.#act(action, row.seq), old),
         (row) => (typeof row === 'string' ? row : row.seq),
       );
       if (v.span.from > this.#view.first())

@@ -1,8 +1,9 @@
 // Computes a timeline's view model: its rows, and the heading above the first message.
 
 /** @import { Conversation, Message } from './conversations.js' */
+/** @import { Row } from './row.js' */
 /** @import { View } from './view.js' */
-import { isRoom, state } from '../lib/state.js';
+import { emit, isRoom, state } from '../lib/state.js';
 import { activityOf } from './activity.js';
 import { isWritable, keptFor } from './conversations.js';
 import { mergeNotices } from './notices.js';
@@ -10,10 +11,16 @@ import { titleOf } from './people.js';
 import { describeRow, isMine } from './row.js';
 
 /**
+ * A message, a divider's text, or a row that a part has added. facts is what the added row's content depends on.
+ * @typedef {Row | string | {seq: string, facts: unknown, render(node: Element): Element}} TimelineRow
+ */
+
+/**
  * describeRows returns the view models of a timeline's rows. The divider between a thread's root and its replies is a
  * string.
  * @param {View} view
  * @param {(m: Message) => {quoted?: Message, linked: import('./linked.js').Linked[]}} referredBy
+ * @returns {TimelineRow[]}
  */
 export function describeRows(view, referredBy) {
   const {
@@ -38,6 +45,7 @@ export function describeRows(view, referredBy) {
     return [row, replies === 1 ? '1 reply' : `${replies ? replies.toLocaleString() : 'No'} replies`];
   });
   mergeNotices(rows.filter((row) => typeof row !== 'string'));
+  emit('rows', rows, view);
   return rows;
 }
 

@@ -32,6 +32,11 @@ const threads = new Map();
 let unconfirmed = new Set();
 /** @type {ReturnType<typeof draftPlaces>} */
 export const drafts = [];
+/**
+ * The conversation of each unread notice about a failed click or command. parts/bots/item_rows.js fills it.
+ * @type {number[]}
+ */
+export const unreadNotices = [];
 let timer = 0;
 /**
  * The state of the background queries that refine the unread counts (askForTheRest). "outdated" means that their inputs
@@ -56,6 +61,7 @@ const facts = () => ({
   alertsOf,
   choiceOf,
   drafts,
+  unreadNotices,
   open: state.open?.id ?? 0,
 });
 

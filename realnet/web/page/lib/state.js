@@ -2,6 +2,8 @@
 
 /** @import { Conversation } from '../chat/conversations.js' */
 /** @import { Draft } from '../chat/drafts.js' */
+/** @import { TimelineRow } from '../chat/timeline_rows.js' */
+/** @import { View } from '../chat/view.js' */
 
 /** @typedef {Required<Received.ServerHello>} Hello */
 /** @typedef {Received.Push & {event: Received.Event}} EventPush */
@@ -83,6 +85,7 @@ export const state = {
  *   fetches the details
  * @property {[isErased: IsErased, accounts: boolean]} erased listeners must drop their copies of the matching messages.
  *   If accounts is true, reactions were erased too
+ * @property {[rows: TimelineRow[], view: View]} rows a timeline is about to render these rows. Listeners may add some
  * @property {[]} opened state.open or state.thread has changed
  */
 
@@ -126,6 +129,7 @@ const listeners = {
   resumed: [],
   zoneChanged: [],
   drawn: [],
+  rows: [],
 };
 
 /** @type {<E extends keyof Events>(event: E, listener: (...values: Events[E]) => unknown) => void} */

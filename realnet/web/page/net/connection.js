@@ -56,6 +56,7 @@ export { request } from './servers.js';
  * @property {'listing'} listMembers
  * @property {'found'} listMessages
  * @property {'people'} listPeople
+ * @property {'privateItems'} listPrivate
  * @property {'reports'} listReports
  * @property {'listing'} listRooms
  * @property {'scheduled'} listScheduled

@@ -82,14 +82,10 @@ const TEXTS = {
   E_BAD_CHOICE: 'This preference could not be saved. Reload the page and try again.',
   E_BAD_EMAIL: 'Enter an email address like ada@example.com, without accented or non-Latin letters.',
   E_BAD_FILE: (reply) => reply.why || 'That file cannot be used here.',
-  E_BAD_INVITE: 'An invite can have up to 10,000 uses and last up to 365 days.',
   E_BAD_NAME: 'That name is not valid. Check the requirements below the field.',
   E_BAD_PASSWORD: (reply) => (reply.why ? 'Incorrect account name or password.' : 'Incorrect password.'),
   E_BAD_REQUEST: (reply) => `The server rejected this request as invalid${reply.why ? `: ${reply.why}` : ''}.`,
-  E_BAD_RESET: 'A reset link cannot be created for this account with that expiry.',
   E_BAD_SCHEDULE: 'That action is not available for this message or reminder.',
-  E_BAD_SEARCH: (reply) => reply.why || 'That search is not valid. Check its words and filters.',
-  E_BAD_SETTING: 'That value is not valid for this setting.',
   E_BAD_TEXT: limited('The text contains characters that cannot be stored.'),
   E_BAD_TIME: limited('That time is not valid.'),
   E_BLOCKED: 'You have blocked this person. Unblock them in Details.',
@@ -109,18 +105,15 @@ const TEXTS = {
     reply.result?.label === 'deleted-name'
       ? 'That name belonged to a deleted account and is reserved. Choose another, or ask an administrator to release it under Accounts.'
       : 'That name is taken.',
-  E_NO_SEARCH: (reply) => reply.why || 'Search is not available on this server.',
   E_NO_SESSION: 'This browser was signed out.',
   E_NO_SPACE: 'The server’s disk is full. Ask an administrator to free space, or to erase old messages.',
   E_NO_SUCH_FILE: 'A file is no longer available. Attach it again.',
   E_NO_SUCH_INVITE: 'This invite has expired or has no uses left. Ask for a new one.',
   E_NO_SUCH_MESSAGE: 'Message not found.',
-  E_NO_SUCH_RESET: 'This link has expired or was already used. Ask for a new one.',
   E_NO_SUCH_ROOM: 'Room not found. It may be archived or private.',
   E_NO_SUCH_USER: 'No one has that account name.',
   E_NOT_ADMIN: 'Only administrators can do that.',
   E_NOT_ALLOWED: (reply) => FORBIDDEN[reply.result?.label ?? ''] ?? 'You do not have permission to do that.',
-  E_NOT_BLOCKED: 'This person is not blocked.',
   E_NOT_LEADER: 'The servers are electing a leader.',
   E_NOT_MEMBER: 'Only members of the room can do that.',
   E_OFFLINE: 'You are offline. Try again when you reconnect.',
@@ -203,6 +196,7 @@ export class Refusal extends Error {
     super(explain(code, reply));
     this.code = code;
     this.label = reply?.result?.label ?? '';
+    this.seq = reply?.result?.seq;
     this.date = reply?.result?.date ?? 0;
     this.field = FIELDS[code] ?? PROFILE_FIELDS[reply?.result?.label?.split('=')[0] ?? ''];
   }

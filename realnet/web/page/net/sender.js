@@ -1,9 +1,9 @@
 // The I/O layer for outbox.js: IndexedDB, timers, the connection, and coordination with other tabs.
 
 import { $, button, el, thisDialog, toast } from '../lib/dom.js';
-import { accountKey, emit, on, position, sleep, state } from '../lib/state.js';
+import { accountKey, emit, on, position, state } from '../lib/state.js';
 import { call } from './connection.js';
-import { awaitFailover, isLoss, newPatience } from './outage.js';
+import { awaitFailover } from './outage.js';
 import { explain, Refusal } from './refusals.js';
 
 const OPEN_MS = 15000;
@@ -227,23 +227,6 @@ export function watchCancel() {
 export async function runNow(command, passwords, about) {
   if (!state.online) await awaitFailover(watchCancel());
   return run(command, passwords, about, true);
-}
-
-/**
- * callOnce sends a call that has side effects but no sequence number, so that servers can't deduplicate it. It retries
- * on the next server only if the call was definitely not executed.
- * @param {Sent.Call} fields
- */
-export async function callOnce(fields) {
-  const goOn = newPatience();
-  for (;;) {
-    await awaitFailover();
-    const reply = await call(fields);
-    if (!isLoss(reply.code)) return reply;
-    if (reply.class === 'CLASS_UNKNOWN') throw new Refusal('E_UNKNOWN');
-    if (!goOn(reply.code)) return reply;
-    await sleep(250);
-  }
 }
 
 /** @param {Line} line */

@@ -54,6 +54,9 @@ const SECTIONS = new Map([
 const UPDATE_MS = 10000;
 
 addRefusals({
+  E_BAD_INVITE: 'An invite can have up to 10,000 uses and last up to 365 days.',
+  E_BAD_RESET: 'A reset link cannot be created for this account with that expiry.',
+  E_BAD_SETTING: 'That value is not valid for this setting.',
   E_BAD_RETENTION: 'Messages can be kept for 1 to 36,500 days.',
   E_NO_PASSWORDS: 'This cluster does not use passwords.',
   E_NO_SUCH_REPORT: 'That report is already closed.',

@@ -8,7 +8,7 @@ import { askNow } from '../../net/connection.js';
 import { awaitFailover } from '../../net/outage.js';
 import { aboutMessage } from '../../net/sender.js';
 import { isWritable } from '../../chat/conversations.js';
-import { richViews } from '../../chat/on_demand.js';
+import { botViews } from '../../chat/on_demand.js';
 import { labelOf } from '../../chat/people.js';
 import { setAside } from '../../chat/returned_texts.js';
 
@@ -45,11 +45,11 @@ export const botCommands = () =>
     help: [hint, description, labelOf(bot)].filter(Boolean).join(' · '),
     isOffered: isWritable,
     // In an outage, run reports the error.
-    getReady: () => Promise.all([richViews(), awaitFailover().catch(() => {})]),
+    getReady: () => Promise.all([botViews(), awaitFailover().catch(() => {})]),
     async run(text, { c, root, draft }) {
       const where = c.id ? { id: c.id } : { name: c.name };
-      const { interact } = await richViews();
-      const fields = { in: where, command: name, text };
+      const { interact } = await botViews();
+      const fields = { in: where, command: name, text, thread: root };
       const { label } = await interact(fields, aboutMessage(state), (why) => setAside(c, root, draft, why));
       toast([`Sent ${name} to `, el('bdi', labelOf(label)), '.']);
     },

@@ -19,6 +19,7 @@ import {
 } from '../../lib/dom.js';
 import { isRoom, on, state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
+import { addRefusals } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { alertsOf, isWritable, loadConversations, refreshConversation } from '../../chat/conversations.js';
 import { administration, notifying } from '../../chat/on_demand.js';
@@ -258,3 +259,5 @@ on('reconnected', refreshShown);
 on('notifyChanged', refreshShown); // the room's owners may have changed
 on('roleChanged', refreshShown);
 theDialog().addEventListener('close', refreshShown);
+
+addRefusals({ E_NOT_BLOCKED: 'This person is not blocked.' });

@@ -20,10 +20,11 @@ import {
 import { count } from '../../lib/numbers.js';
 import { on, state, store, stored } from '../../lib/state.js';
 import { Refusal, explain } from '../../net/refusals.js';
-import { callOnce, textsIn } from '../../net/sender.js';
+import { textsIn } from '../../net/sender.js';
 import { modernZone } from '../../chat/local_time.js';
 import { signingIn } from '../../chat/on_demand.js';
 import { clock, dateAndTime } from '../../chat/text.js';
+import { callOnce } from './call_once.js';
 import {
   PAUSED_FOR_EVER,
   notifyState,

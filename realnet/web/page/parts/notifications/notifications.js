@@ -9,6 +9,7 @@
 //   dialog.js     the dialog, the offer to turn on notifications, and the indicator for a pause or quiet hours
 //   keywords.js   the form for keywords, and the line that names them below a message
 //   travel.js     the offer to move quiet hours and the profile to this device's time zone
+//   call_once.js  sending the request for a test notification
 //   refusals.js   error messages
 
 import './refusals.js';
@@ -22,3 +23,4 @@ export { describeEnd, showNotifications } from './dialog.js';
 // For the browser tests.
 export { settings } from './account.js';
 export { ring } from './ring.js';
+export { callOnce } from './call_once.js';

@@ -26,6 +26,7 @@ const wait = (seconds) =>
       : count(Math.ceil(seconds / 3600), 'hour');
 
 addRefusals({
+  E_NO_SUCH_RESET: 'This link has expired or was already used. Ask for a new one.',
   E_BAD_CODE: 'Incorrect code. Check that your phone’s clock is correct. Each recovery code works only once.',
   E_BAD_PROOF:
     'The servers rejected this sign-in. If it happens again, an operator can find the cause in the server log.',

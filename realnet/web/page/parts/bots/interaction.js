@@ -1,15 +1,17 @@
-// Sends a click or a slash command to a bot. The servers reject one that is more than a minute old, so one that waits in
+// Sends a click, a slash command or a form to a bot. The servers reject one that is more than a minute old, so one that waits in
 // the outbox never runs late.
 //
-// If the bot doesn't take an interaction, the servers say so about a minute later, in the user's DM with themselves. This
-// file passes that notice on to whatever has told the user that the interaction was sent.
+// If the bot doesn't take an interaction, the servers say so about a minute later. The notice is a private item, or a
+// message in the user's DM with themselves if it has no place in a conversation. This file passes it on to whatever has
+// told the user that the interaction was sent.
 
 /** @import { Refusal } from '../../net/refusals.js' */
 import { toast } from '../../lib/dom.js';
-import { isRoom, on } from '../../lib/state.js';
+import { isRoom, on, state } from '../../lib/state.js';
 import { addRefusals } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { joined } from '../../chat/conversations.js';
+import { PRIVATE_LEVEL, onItems } from './items.js';
 
 // An interaction that is rejected as expired sooner than this was dated by a wrong clock.
 const FRESH_MS = 30000;
@@ -21,9 +23,18 @@ const MAX_SENT = 200;
 /**
  * The interactions that may still fail. phrases identify its notices, as written by core/chat/interaction.go.
  * The servers accepted it between the dates from and until.
- * @type {{phrases: string[], from: number, until: number, onFailure(why: string): void}[]}
+ * @type {{id: number, phrases: string[], from: number, until: number, onFailure: OnFailure}[]}
  */
 let sent = [];
+/** @type {(id: number) => void} */
+let listener = () => {};
+
+/** @typedef {(why: string, isInPlace?: boolean) => void} OnFailure isInPlace means that the timeline shows the notice */
+
+/** @param {typeof listener} take is called with the ID of each interaction that this tab has sent */
+export function onInteraction(take) {
+  listener = take;
+}
 
 addRefusals({
   E_BOT_UNAVAILABLE: 'This bot is not available. It may be paused, suspended or no longer in this room.',
@@ -39,9 +50,10 @@ addRefusals({
  * interact sends an interaction and returns its result. It throws an error that says whether it was sent.
  * @param {Sent.Interact} fields
  * @param {About} about
- * @param {(why: string) => void} onFailure is called if the bot doesn't take the interaction after it was sent
+ * @param {OnFailure} [onFailure] is called if the bot doesn't take the interaction after it was sent
  */
-export async function interact(fields, about, onFailure) {
+export async function interact(fields, about, onFailure = () => {}) {
+  if (state.hello.levelInForce < PRIVATE_LEVEL) fields = { ...fields, thread: undefined };
   const [date, start] = [Date.now(), performance.now()];
   const send = (/** @type {number} */ at) => runNow({ interact: { ...fields, date: at } }, null, about);
   const { result } = await send(date)
@@ -52,13 +64,16 @@ export async function interact(fields, about, onFailure) {
       return send(error.date - age);
     })
     .catch((/** @type {Refusal} */ error) => {
-      throw error.code === 'E_UNKNOWN' ? error : new Error(`Not sent. ${error.message}`);
+      // A field's error appears at the field, where it needs no introduction.
+      const needsNoPrefix = error.code === 'E_UNKNOWN' || (error.code === 'E_BAD_VALUE' && fields.submit);
+      throw needsNoPrefix ? error : Object.assign(error, { message: `Not sent. ${error.message}` });
     });
-  const { label } = /** @type {Received.Result} */ (result);
+  const { label, cursor: id } = /** @type {Received.Result} */ (result);
   const c = joined().find(({ id }) => id === fields.in?.id);
   const what = (fields.command ? `command ${fields.command}` : 'click') + (c && isRoom(c) ? ` in ${c.name}` : '');
   const phrases = [`Your ${what} did not reach ${label} `, `${label} did not answer your ${what}.`];
-  if (result?.sent) sent = [...sent, { phrases, from: date, until: Date.now(), onFailure }].slice(-MAX_SENT);
+  if (result?.sent) sent = [...sent, { id, phrases, from: date, until: Date.now(), onFailure }].slice(-MAX_SENT);
+  listener(id);
   return /** @type {Received.Result} */ (result);
 }
 
@@ -84,4 +99,13 @@ function reportFailure(line, isLive) {
 on('push', ({ event, message, memberA, memberB, room }, isLive) => {
   const isNotice = event.kind === 'EVENT_KIND_MESSAGE' && !message?.author && !room && memberA === memberB;
   for (const line of (isNotice && message?.body.split('\n')) || []) reportFailure(line, isLive);
+});
+
+onItems((items) => {
+  for (const { kind, trigger, text } of items) {
+    const failed = kind === 'PRIVATE_KIND_NOTICE' && sent.find(({ id }) => id === trigger);
+    if (!failed) continue;
+    sent = sent.filter((s) => s !== failed);
+    failed.onFailure(text, true);
+  }
 });
