@@ -99,29 +99,39 @@ func TestKeywordsFollowTheirAccount(t *testing.T) {
 	w := withNewestLevel(t)
 	w.must(dev("bob"), keywordsAre("deploy"))
 	salvaged, _ := w.salvage(keywordTable, func(row.Row) bool { return false })
-	equal(t, "salvaged", len(salvaged.keywords.index.AccountsIn("deploy")), 1)
+	equal(t, "salvaged", len(salvaged.keywords.index.Matches("deploy")), 1)
 	w.must(dev("bob"), DeleteAccount{})
 	equal(t, "the index is empty", w.s.keywords.index.IsEmpty(), true)
 }
 
-// Any valid keyword is found between spaces, and removing it leaves nothing behind.
-func FuzzKeywords(f *testing.F) {
-	f.Add("on call,On,障害", "who is on call?")
-	f.Add("c++,İ", "https://a.example/\xff")
-	f.Fuzz(func(t *testing.T, list, body string) {
-		if CheckKeywords(list) != nil {
-			return
-		}
-		s := New(Settings{})
-		s.keywords.set(1, list)
-		for _, word := range SplitKeywords(list) {
-			if !strings.Contains(word, "://") {
-				equal(t, word, len(s.keywords.index.AccountsIn(body+" "+word+" ")), 1)
+// Stored keywords follow the rules of the level in effect. Raising it keeps them, and the mentions that they have caused.
+func TestKeywordsAcrossTheRaise(t *testing.T) {
+	w := administeredAt(t, Level13)
+	w.must(dev("bob"), keywordsAre("billing,o'neil,障害、停止"))
+	for _, level := range []uint8{Level13, Level14} {
+		w.internal(Raise{Level: level})
+		w.at.Level = level
+		for range 2 {
+			for text, at := range map[string]uint8{"O’Neil": Level14, "停止": Level14, "www.a.example/billing": Level13} {
+				w.send("ada", General, text)
+				equal(t, fmt.Sprint(text, " at ", level), w.told() == "bob", at == level)
 			}
+			w.s = w.reload()
 		}
-		s.keywords.set(1, "")
-		equal(t, "the index is empty", s.keywords.index.IsEmpty(), true)
-	})
+	}
+	equal(t, "stored", w.s.keywords.forAccount(w.uid("bob")), "billing,o'neil,障害、停止")
+}
+
+// A keyword that more accounts have than the room has members mentions only the members who have it.
+func TestPopularKeywordInASmallRoom(t *testing.T) {
+	w := withNewestLevel(t)
+	w.inRoom("ada", "#ops", CreateRoom)
+	w.inRoom("bob", "#ops", JoinRoom)
+	for _, name := range []string{"eve", "bob", "ada"} {
+		w.must(dev(name), keywordsAre("deploy,Deploy"))
+	}
+	w.send("ada", "#ops", "deploy")
+	equal(t, "mentioned", w.told(), "bob")
 }
 
 // BenchmarkKeywords sends a message of 40 words to a room of 1,000 members, who have no keywords or 20 each.
@@ -166,5 +176,50 @@ func BenchmarkKeywords(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// BenchmarkKeywordsInSmallRoom sends a message of 40 words to a room of two, in clusters whose accounts have 20 keywords
+// each. One of them is the same for all accounts.
+func BenchmarkKeywordsInSmallRoom(b *testing.B) {
+	text := strings.Repeat("The build is green again, so we ship it today. ", 4)
+	for _, accounts := range []int{20, 2000, 8000} {
+		s, ids, at := town(accounts, 0)
+		var out Outcome
+		do := func(who int, cmd Command) {
+			at.Index++
+			out.Reset()
+			s.Apply(at, ids[who], cmd, Evidence{}, &out)
+		}
+		at.Index++
+		at.Level = NewestLevel
+		s.ApplyInternal(at, Raise{Level: NewestLevel}, &out)
+		s.settings.SendPerSec = 0 // no daily limit
+		do(0, ChangeRoom{Op: CreateRoom, Room: Where{Name: "#pair"}})
+		do(1, ChangeRoom{Op: JoinRoom, Room: Where{Name: "#pair"}})
+		members := s.rooms.find(Where{Name: "#pair"}).members
+		for i, a := range s.accounts {
+			list := "everybody"
+			for n := 1; n < MaxKeywords; n++ {
+				list += fmt.Sprintf(",w%dx%d", i, n)
+			}
+			s.keywords.set(a.uid, list)
+		}
+		effects := s.Flush(nil)
+		for _, word := range []string{"nobody", "everybody"} {
+			b.Run(fmt.Sprint(word, "-of-", accounts), func(b *testing.B) {
+				b.ReportAllocs()
+				for b.Loop() {
+					do(0, Send{To: "#pair", Body: text + word})
+					if out.Result.Code != OK || len(members) != 2 || (out.Mentions != nil) != (word == "everybody") {
+						b.Fatal(out.Result.Code, len(members), out.Mentions)
+					}
+					effects = s.Flush(effects[:0])
+					for _, m := range members {
+						m.account.cursor = m.account.length
+					}
+				}
+			})
+		}
 	}
 }

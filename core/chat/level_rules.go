@@ -104,13 +104,17 @@ const (
 
 // The rules that take effect at feature level 14.
 const (
+	levelDeletedReplies     = Level14 // a deleted reply does not count in its thread's summary
 	levelDeletedRoomAccess  = Level14 // who had access to a deleted room is stored
+	levelKeywordSpellings   = Level14 // a keyword matches every spelling of its word, and only visible text
+	levelLastingReports     = Level14 // a report outlives its message, and so need not block the commands of its subject
 	LevelMoreChosenSettings = Level14 // more of the settings that were set explicitly are recorded
 	levelPausedRetries      = Level14 // a paused bot's scheduled item fails only temporarily
 	levelPauseNotices       = Level14 // users are told about revoked credentials and rejected posts
 	levelPauseReasons       = Level14 // a bot stays paused until all reasons for the pause have ended
 	LevelPostQuantumKeys    = Level14 // backups can be encrypted to post-quantum keys
 	LevelPrivateItems       = Level14 // bots have private replies, menus and forms
+	levelPromotedGuests     = Level14 // a guest who becomes a member joins the default rooms
 	LevelRestoredOwnersOnly = Level14 // a restored room keeps the option that only owners can post
 	LevelRevocationTable    = Level14 // revocationTable decides which credentials are revoked
 	levelWatchedBots        = Level14 // restoring a backup keeps the list of watched bots

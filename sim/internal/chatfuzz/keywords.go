@@ -36,7 +36,7 @@ func (s *swarm) keywordTopic() topic {
 func (c *fuzzer) setKeywords(name string) {
 	var words []string
 	for range pick(c, 0, 1, 2, 3, 3) {
-		words = append(words, pick(c, "deploy", "Deploy", "on call", "on", "ÜBER", "障害", "v2.1"))
+		words = append(words, pick(c, "deploy", "Deploy", "on call", "on", "ÜBER", "障害", "v2.1", "o'neil", "障害、停止"))
 	}
 	list := strings.Join(words, ",")
 	if c.oneIn(6) {
@@ -48,7 +48,8 @@ func (c *fuzzer) setKeywords(name string) {
 func (c *fuzzer) keywordText() string {
 	return c.uniqueText() + " " + pick(c, "DEPLOY!", "deploy deploy", "redeploy", "on call", "on caller", "(über)",
 		"überall",
-		"大障害です", "v2.1", "v2.10", "https://a.example/deploy")
+		"大障害です", "v2.1", "v2.10", "https://a.example/deploy",
+		"O’Neil", "on\u00a0call", "*on* call", "u\u0308ber", "ＤＥＰＬＯＹ", "www.a.example/deploy", "see\n[file: deploy]")
 }
 
 func (s *swarm) setZone() {

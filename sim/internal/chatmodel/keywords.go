@@ -11,14 +11,28 @@ import (
 // links that workloads use.
 
 // hasKeywordIn reports whether a text contains one of the account's current keywords, outside its links.
-func (a *Account) hasKeywordIn(text string) bool {
+func (m *Model) hasKeywordIn(a *Account, text string) bool {
 	keywords := a.notifySettings.now().Keywords
 	if keywords == "" {
 		return false
 	}
+	if m.Level() >= levelKeywordSpellings {
+		keywords = plainSpellings.Replace(keywords)
+		text = plainSpellings.Replace(visibleWords(text))
+	}
 	return slices.ContainsFunc(strings.Split(keywords, ","), func(keyword string) bool {
 		return strings.Contains(normalizeWords(text), normalizeWords(keyword))
 	})
+}
+
+// plainSpellings maps the spellings that workloads use to the plain ones.
+var plainSpellings = strings.NewReplacer("’", "'", "\u00a0", " ", "u\u0308", "ü", "ＤＥＰＬＯＹ", "deploy", "、", ",", "*", "")
+
+// visibleWords removes the lines that name attachments, and the www. addresses.
+func visibleWords(text string) string {
+	text, _, _ = strings.Cut("\n"+text, "\n[file: ")
+	isAddress := func(part string) bool { return strings.HasPrefix(part, "www.") }
+	return strings.Join(slices.DeleteFunc(strings.Split(text, " "), isAddress), " ")
 }
 
 // normalizeWords returns a text in lower case and without links, with a line break on both sides of each word and of

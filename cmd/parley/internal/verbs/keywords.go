@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"parley/core/chat"
 	"parley/internal/terminal/safe"
@@ -32,16 +34,17 @@ func parseKeywords(words []string) (settingChange, error) {
 	c.set = func(n *chat.NotifySettings, _ time.Time, _ func(string) string) error {
 		var list []string
 		if isChange {
-			list = chat.SplitKeywords(n.Keywords)
+			list = cleanKeywords(strings.FieldsFunc(n.Keywords, chat.IsKeywordComma))
 		}
 		for _, word := range named {
-			switch i := slices.IndexFunc(list, func(own string) bool { return strings.EqualFold(own, word) }); {
-			case action == "add" && i < 0:
+			isSame := func(own string) bool { return chat.SameKeyword(own, word) }
+			switch isKnown := slices.ContainsFunc(list, isSame); {
+			case action == "add" && !isKnown:
 				list = append(list, word)
-			case action == "remove" && i < 0:
+			case action == "remove" && !isKnown:
 				return verbUsageError("keywords", "%.40q is not one of your keywords", word)
 			case action == "remove":
-				list = slices.Delete(list, i, i+1)
+				list = slices.DeleteFunc(list, isSame)
 			}
 		}
 		n.Keywords = strings.Join(list, ",")
@@ -54,11 +57,38 @@ func parseKeywords(words []string) (settingChange, error) {
 }
 
 // typedKeywords splits arguments at their commas, or else takes each argument as one keyword.
-func typedKeywords(words []string) (list []string) {
-	if text := strings.Join(words, " "); strings.Contains(text, ",") {
-		words = strings.Split(text, ",")
+func typedKeywords(words []string) []string {
+	text := strings.Join(words, " ")
+	if !strings.ContainsFunc(text, chat.IsKeywordComma) {
+		return cleanKeywords(words)
+	}
+	if !strings.Contains(text, ",") {
+		text = joinArguments(words)
+	}
+	return cleanKeywords(strings.FieldsFunc(text, chat.IsKeywordComma))
+}
+
+// joinArguments joins arguments with spaces, which makes phrases of them. Chinese and Japanese phrases have no spaces, so
+// it puts a comma between two arguments in those scripts.
+func joinArguments(words []string) (text string) {
+	isUnspaced := func(r rune) bool { return r == 'ー' || unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana) }
+	for _, word := range words {
+		last, _ := utf8.DecodeLastRuneInString(text)
+		if first, _ := utf8.DecodeRuneInString(word); isUnspaced(last) && isUnspaced(first) {
+			text += ","
+		}
+		text += " " + word
+	}
+	return text
+}
+
+// cleanKeywords removes the invisible characters and extra spaces that come with pasted text, as the web app does.
+func cleanKeywords(words []string) (list []string) {
+	isInvisible := func(r rune) bool {
+		return unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune("\u00ad\u200b\u2060\ufeff", r)
 	}
 	for _, word := range words {
+		word = strings.Join(strings.FieldsFunc(word, isInvisible), "")
 		if word = strings.Join(strings.Fields(word), " "); word != "" {
 			list = append(list, word)
 		}

@@ -46,6 +46,9 @@ func IsHidden(r rune) bool { return hiddenRunes.Has(r) }
 // IsLatin reports whether r is a non-ASCII Latin letter or a combining accent.
 func IsLatin(r rune) bool { return latinRunes.Has(r) }
 
+// IsSpace reports whether r is a space of any width.
+func IsSpace(r rune) bool { return spaceRunes.Has(r) }
+
 // IsVisible reports whether r has a glyph of its own.
 func IsVisible(r rune) bool {
 	return !hiddenRunes.Has(r) && !shapingRunes.Has(r) && !spaceRunes.Has(r)

@@ -5,7 +5,7 @@ import { RIGHT_TO_LEFT, field, form, isolated } from '../../lib/dom.js';
 import { fold } from '../../lib/fold.js';
 import { count } from '../../lib/numbers.js';
 import { emit } from '../../lib/state.js';
-import { textOf } from '../../chat/attachments.js';
+import { copyOf } from '../../chat/attachments.js';
 import { keywordHits } from '../../chat/mentions.js';
 import { oneLine } from '../../chat/people.js';
 import { shownSpans } from '../../chat/text.js';
@@ -16,12 +16,13 @@ const MAX_KEYWORDS = 20;
 const MAX_LENGTH = 40;
 
 /**
- * keywordsIn splits a typed list at its commas, and removes empty and repeated keywords.
+ * keywordsIn splits a typed list at its commas, and removes empty and repeated keywords. The commas are those of
+ * chat.IsKeywordComma.
  * @param {string} text
  */
 function keywordsIn(text) {
   const words = text
-    .split(/[,，、]/)
+    .split(/[,，、､\u060c]/)
     .map(oneLine)
     .filter(Boolean);
   return words.filter((word, i) => words.findIndex((other) => other.toLowerCase() === word.toLowerCase()) === i);
@@ -67,7 +68,9 @@ export function renderKeywords(keywords) {
  * @param {string} text
  */
 const tokensOf = (text) =>
-  ` ${fold(text)
+  ` ${fold(text.replace(/[‘ʼʻ´′]/g, "'"))
+    .replace(/[\p{Cf}\u0640]/gu, '')
+    .replace(/[‐‒–−]/g, '-')
     .match(/(?:(?=[\0-\u0dff\u10a0-\u10ff])[\p{L}\p{M}\p{N}])+|\S/gu)
     ?.join(' ')} `;
 
@@ -75,11 +78,11 @@ keywordHits.describe = (m) => {
   const { keywords } = settings();
   if (!keywords || m.mention !== 'MENTION_YES') return '';
   const text = tokensOf(
-    shownSpans(textOf(m))
+    shownSpans(copyOf(m))
       .map((span) => (span.kind === 'link' ? ' ' : span.text))
       .join(''),
   );
-  const found = keywords.split(',').filter((word) => text.includes(tokensOf(word)));
+  const found = keywordsIn(keywords).filter((word) => text.includes(tokensOf(word)));
   const names = found.map((word) => (RIGHT_TO_LEFT.test(word) ? isolated(word) : word)).join(', ');
   return names && `Your ${found.length > 1 ? 'keywords' : 'keyword'}: ${names}`;
 };

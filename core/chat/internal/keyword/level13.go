@@ -3,23 +3,12 @@ package keyword
 import (
 	"strings"
 	"unicode/utf8"
-
-	"parley/core/chat/internal/chars"
 )
 
-// This file defines how keywords are compared with a text. The chat depends on the result, so it uses fixed ranges instead
-// of the Unicode tables, and any change needs a new feature level.
+// This file defines how feature level 13 compares keywords with a text. That level is released, so nothing here may change.
 
-// spacedRunes contains the letters and digits of the other scripts that put spaces between words: Greek, Cyrillic,
-// Armenian, Hebrew, Arabic, the Indic scripts and Georgian.
-var spacedRunes = chars.Ranges{
-	{0x386, 0x386}, {0x388, 0x52f}, {0x531, 0x556}, {0x560, 0x588}, {0x5d0, 0x5ea}, {0x620, 0x669}, {0x66e, 0x6d3},
-	{0x900, 0x963}, {0x966, 0xdff}, {0x10a0, 0x10fa},
-}
-
-// tokenLength returns the length of the word at the start of a text, or else of its first character. A keyword matches
-// whole tokens, so "cat" is not found in "category", but a Chinese or Japanese keyword is found anywhere.
-func tokenLength(text string) int {
+// tokenLengthAtLevel13 returns the length of the word at the start of a text, or else of its first character.
+func tokenLengthAtLevel13(text string) int {
 	for i, r := range text {
 		if isWordRune(r) {
 			continue
@@ -30,13 +19,6 @@ func tokenLength(text string) int {
 		return i
 	}
 	return len(text)
-}
-
-func isWordRune(r rune) bool {
-	if r < utf8.RuneSelf {
-		return chars.IsAlphanumeric(byte(r))
-	}
-	return chars.IsLatin(r) || spacedRunes.Has(r)
 }
 
 // capitals lists the upper-case letters of the common Latin, Greek and Cyrillic alphabets. Adding offset to one gives
@@ -50,8 +32,8 @@ var capitals = []struct{ first, last, offset rune }{
 	{0x1e00, 0x1e94, 1}, {0x1ea0, 0x1efe, 1},
 }
 
-// fold returns a keyword or a message body in lower case.
-func fold(text string) string {
+// foldAtLevel13 returns a keyword or a message body in lower case.
+func foldAtLevel13(text string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {
 			return r + 'a' - 'A'
