@@ -30,8 +30,19 @@ func (p *plan) buildReport() *Report {
 	return &p.report
 }
 
-// numberedName matches an account name from takeSimilar.
-var numberedName = regexp.MustCompile(`-\d+$`)
+var numberSuffix = regexp.MustCompile(`-\d+$`)
+
+// isNumberedVariant reports whether takeSimilar gives an account this name if the wanted one is taken.
+func isNumberedVariant(name, wanted string) bool {
+	return name == withSuffix(wanted, numberSuffix.FindString(name), maxAccountName)
+}
+
+// keepsEarlierName reports whether a room's name differs from its channel's because one of them was renamed after an
+// earlier import, rather than because that name is taken.
+func (p *plan) keepsEarlierName(t *target) bool {
+	isVariant := strings.HasPrefix(t.name, t.preferredName+p.nameSuffix())
+	return t.name != t.preferredName && t.imported.Done && !isVariant
+}
 
 func (p *plan) describePerson(who *person) {
 	line := func(text string) string { return slack.Redact(chat.SanitizeLine(text, 320)) }
@@ -48,7 +59,7 @@ func (p *plan) describePerson(who *person) {
 	case who.name == p.accountName(who):
 		p.report.addAdaptation("account", "%q is imported as %s, because the original name is not valid in Parley",
 			who.slackName, who.name)
-	case who.alreadyImported && !numberedName.MatchString(who.name):
+	case who.alreadyImported && !isNumberedVariant(who.name, p.accountName(who)):
 		p.report.addAdaptation("account", "%q keeps the account name %s", who.slackName, who.name)
 	case p.userGroupByName(p.accountName(who)) != 0:
 		p.report.addAdaptation("account", "%q (%s) is imported as %s, because a user group is named %s",
@@ -82,7 +93,7 @@ func (p *plan) describeName(t *target) {
 	case t.roomFallbackReason != "":
 		p.report.addAdaptation("room", "%s is imported as the private room %s, because %s", title, t.name, t.roomFallbackReason)
 	case t.kind <= group:
-	case t.name != t.preferredName && !strings.Contains(t.name, p.nameSuffix()):
+	case p.keepsEarlierName(t):
 		p.report.addAdaptation("room", "%s keeps its name in Parley, %s", title, t.name)
 	case t.name != t.preferredName:
 		p.report.addAdaptation("room", "%s is imported as %s, because %s already exists", title, t.name, t.preferredName)

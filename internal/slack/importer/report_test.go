@@ -112,3 +112,18 @@ func FuzzNoteOfCopy(f *testing.F) {
 		}
 	})
 }
+
+// After a rename in Slack, the report says that an account or room keeps its name, even if that name looks like a
+// substitute for one that was taken.
+func TestRenameIsNotReportedAsATakenName(t *testing.T) {
+	named := func(user, room string, second int) export {
+		return channel(room, second).with("users.json", `{"id":"U1","team_id":"T1","name":"`+user+`"}`)
+	}
+	for _, user := range []string{"ada", "ada-2"} {
+		c := newCluster(t)
+		c.imports(named(user, "ops-slack", 2), Options{})
+		shown := c.imports(named("ada.new", "infra", 3), Options{}).shown()
+		wantAll(t, shown, `"ada.new" keeps the account name `+user)
+		wantNone(t, shown, "is taken", "already exists")
+	}
+}
