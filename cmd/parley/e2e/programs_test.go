@@ -122,6 +122,7 @@ func TestBotCommands(t *testing.T) {
 	p.prints("ada", 0, "bot list --json",
 		`^\{[^\n]*"name":"echo"[^\n]*"bot":true,"has_token":true,"token_holder":"ada","settings":\{"backlog_sec":900\}\}\n$`)
 	p.prints("ada", 0, "bot set echo edit-events on", "echo: edit-events is on")
+	p.prints("ada", 0, "bot list", `^echo [^\n]*  settings: [^\n]*edit-events on\n$`) // a pipe gets the details too
 	p.as("ada", exit.Usage, "bot set echo edit-events 2m")
 	p.prints("ada", 0, "bot list --json", `"settings":\{"backlog_sec":900,"edit_events":true\}`)
 	p.prints("ada", exit.Usage, "bot set echo legacy-api on", "unknown bot setting")

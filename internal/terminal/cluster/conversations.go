@@ -15,6 +15,7 @@ import (
 	"parley/internal/terminal/exit"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/problem"
+	"parley/internal/terminal/shell"
 )
 
 // CheckConversation is like CheckRecipient, but also accepts the forms that name a DM with a deleted account.
@@ -85,6 +86,21 @@ func (s *Session) Summary(ctx context.Context, name string) (chat.Summary, error
 		return chat.Summary{}, err
 	}
 	return l.Conversations[0], nil
+}
+
+// SuggestRoom changes the hint of err if no user has the name of a conversation, but a room does, because the user has
+// probably left out the #. It reports whether it did.
+func (s *Session) SuggestRoom(ctx context.Context, name string, err error) bool {
+	if !format.ValidName(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
+		return false
+	}
+	ctx, cancel := s.Briefly(ctx)
+	defer cancel()
+	room, lookupErr := s.Summary(ctx, format.Room(name))
+	if lookupErr == nil {
+		problem.From(err).Hint = "to use the room with that name, write " + shell.Word(room.Name)
+	}
+	return lookupErr == nil
 }
 
 // Conversations lists the account's direct conversations, its groups and the rooms that it is a member of.

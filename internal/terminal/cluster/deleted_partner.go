@@ -64,6 +64,7 @@ func (s *Session) findDeletedPartnerDM(ctx context.Context, typed string, err er
 	ids, _ := s.conversationsWithDeleted(ctx, meant) // on failure, the original error is kept
 	switch len(ids) {
 	case 0:
+		s.SuggestRoom(ctx, typed, err)
 		return 0, err
 	case 1:
 		return ids[0], nil

@@ -272,6 +272,9 @@ func (s *Session) SubmitAndWait(
 ) (replica.Reply, error) {
 	reply, err := s.Await(ctx, client.Request{Command: cmd}, d, passwords)
 	if withConversationID(cmd, 0) == nil {
+		if cmd != nil && chat.InfoOf(cmd).In.Name == d.Name {
+			s.SuggestRoom(ctx, d.Name, err)
+		}
 		return reply, err
 	}
 	id, err := s.findDeletedPartnerDM(ctx, d.Name, err)

@@ -83,15 +83,13 @@ func handleUsersLine(d *linemode.Dialogue, _ linemode.Call) []linemode.Action {
 }
 
 func listUsers(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	return listAccounts(ctx, s, func(chat.Account) bool { return true })
+	return listAccounts(ctx, s, false)
 }
 
-func listAccounts(
-	ctx context.Context, s *cluster.Session, wanted func(chat.Account) bool,
-) (r cluster.JobResult, _ error) {
+func listAccounts(ctx context.Context, s *cluster.Session, onlyBots bool) (r cluster.JobResult, _ error) {
 	accounts, err := fetchAccounts(ctx, s)
 	for _, a := range accounts {
-		if !wanted(a) {
+		if onlyBots && !a.Bot {
 			continue
 		}
 		u := userJSON{1, "user", a.Name, a.UID, overview.Role(a), overview.State(a), a.Devices, a.Bot,
@@ -104,8 +102,8 @@ func listAccounts(
 		}
 		line := fmt.Sprintf("%-20s  %-6s  %-9s  devices %d  ", safe.Text(u.Name), u.Role, u.State, u.Devices)
 		r.Add(u, strings.TrimSpace(line+safe.Text(remark)))
-		if s.StdoutIsTerminal() {
-			addBotDetails(&r, a)
+		if s.StdoutIsTerminal() || onlyBots {
+			addBotDetails(&r, a, s.StdoutIsTerminal())
 		}
 	}
 	return r, err

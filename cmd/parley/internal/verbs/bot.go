@@ -141,17 +141,22 @@ func handleBotLine(d *linemode.Dialogue, c linemode.Call) []linemode.Action {
 }
 
 func listBots(ctx context.Context, s *cluster.Session) (cluster.JobResult, error) {
-	r, err := listAccounts(ctx, s, func(a chat.Account) bool { return a.Bot })
+	r, err := listAccounts(ctx, s, true)
 	if len(r.Lines) == 0 {
 		r.Notes = []string{"There are no bots."}
 	}
 	return r, err
 }
 
-// addBotDetails appends a bot's details to the last line of a job's result.
-func addBotDetails(r *cluster.JobResult, a chat.Account) {
-	for _, line := range overview.BotDetails(a) {
-		r.Lines[len(r.Lines)-1].Text += "\n" + safe.Text(line)
+// addBotDetails appends a bot's details to the last line of a job's result. In a pipe they stay on that line, because
+// scripts expect one line for each bot.
+func addBotDetails(r *cluster.JobResult, a chat.Account, onScreen bool) {
+	separator := ""
+	if onScreen {
+		separator = "\n"
+	}
+	for _, line := range overview.BotDetails(a) { // each is indented
+		r.Lines[len(r.Lines)-1].Text += separator + safe.Text(line)
 	}
 }
 

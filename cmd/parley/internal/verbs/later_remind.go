@@ -35,8 +35,8 @@ Recurring reminders follow daylight saving time in their time zone.
 
 The time can come before or after the text: "in 2 hours water the plants" or
 "me to water the plants in 2 hours". If the command starts with a time,
-everything after that time is the text. If the text could be mistaken for a
-part of the time, write TIME -- TEXT.`
+everything after that time is the text, except a leading "to". If the text could
+be mistaken for a part of the time, write TIME -- TEXT.`
 
 func remindCommand(a *app.App) *cobra.Command {
 	o := &scheduleRequest{Schedule: chat.Schedule{Kind: chat.Reminder}}
@@ -110,6 +110,9 @@ func (o *scheduleRequest) parseArguments(list []string, hasTime bool) (words []s
 		}
 	} else {
 		at, words = splitArguments(list)
+		if len(words) > 1 && words[0] == "to" {
+			words = words[1:]
+		}
 	}
 	o.at.text = at.text
 	o.at.separator = at.separator

@@ -70,6 +70,10 @@ func cutTime(line string) (t typedTime, text string) {
 func splitReminder(line string) (t typedTime, text string) {
 	t, _ = cutTime(line)
 	t.text, text, t.splitErr = when.Split(line, format.Now())
+	isTimeFirst := t.separator == sepInferred && strings.HasPrefix(strings.TrimSpace(line), t.text)
+	if rest, hasTo := strings.CutPrefix(strings.TrimLeft(text, " "), "to "); hasTo && isTimeFirst {
+		text = strings.TrimLeft(rest, " ") // as in "tomorrow to call Bob"
+	}
 	t.mayRepeat = true
 	return t, text
 }

@@ -148,17 +148,18 @@ is missing the keys used since that backup.`,
 	return cmd
 }
 
-// suggestRecipient changes the hint of err for a person who has left out the # of a room, or writes to a user group.
+// suggestRecipient changes the hint of err for a person who writes to a user group.
 func suggestRecipient(ctx context.Context, s *cluster.Session, name string, err error) {
 	if !format.ValidName(name) || !problem.HasCode(err, string(chat.NoSuchUser)) {
 		return
 	}
 	ctx, cancel := s.Briefly(ctx)
 	defer cancel()
+	if s.SuggestRoom(ctx, name, err) {
+		return
+	}
 	refusal := problem.From(err)
-	if room, _ := s.Summary(ctx, format.Room(name)); room.Member {
-		refusal.Hint = fmt.Sprintf("to send to the room with that name, run parley send %s TEXT", shell.Word(room.Name))
-	} else if _, err := findUserGroup(ctx, s, name); err == nil {
+	if _, err := findUserGroup(ctx, s, name); err == nil {
 		refusal.Hint = fmt.Sprintf("it is a user group: write @%s in a message to a room", name)
 	}
 }
