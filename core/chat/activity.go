@@ -9,8 +9,8 @@ import (
 	"parley/core/row"
 )
 
-// A message's activity consists of its reactions (activity_activity_reaction.go), its pin and the thread that starts at
-// it (activity_activity_replies.go). It is stored as one database row that is not kept in memory, and readers fetch it
+// A message's activity consists of its reactions (activity_reaction.go), its pin and the thread that starts at
+// it (activity_replies.go). It is stored as one database row that is not kept in memory, and readers fetch it
 // together with edits.
 //
 // Apply cannot read the database. The leader therefore attaches the current row to the log entry (see Evidence), and
@@ -24,8 +24,8 @@ type Activity struct {
 	Reactions []Reaction // ordered by each emoji's first use
 	PinnedBy  string     // name of the user who pinned the message; empty if it is not pinned
 
-	Replies       uint64 // number of replies in the message's thread
-	LastReply     uint64 // sequence number of the last reply
+	Replies       uint64 // number of replies in the message's thread, without the deleted ones
+	LastReply     uint64 // sequence number of the last reply, even if it was deleted
 	LastReplyDate int64
 	Repliers      []string // most recent repliers, newest first, up to MaxShownRepliers
 
@@ -60,12 +60,13 @@ type StoredActivity struct {
 // checked that the viewer may read the message.
 func (s *State) Activity(viewer UID, stored *StoredActivity) *Activity {
 	a := &stored.activity
-	shown := &Activity{Changed: a.changed,
+	deleted := s.deletedReplies.inThread(stored.Conversation, stored.Seq)
+	shown := &Activity{Changed: max(a.changed, deleted.changed),
 		Reactions: s.showReactions(viewer, s.erasure.withoutErasedReactions(a.reactions), s.sizes.ShownReactors)}
 	if a.pinnedBy != 0 {
 		shown.PinnedBy = s.ShownName(a.pinnedBy)
 	}
-	s.fillThreadSummary(viewer, &a.threadOfReplies, shown)
+	s.fillThreadSummary(viewer, &a.threadOfReplies, deleted, shown)
 	return shown
 }
 

@@ -139,6 +139,9 @@ func (s *State) saveReply(x execution, root *activityTarget, msg *Message) {
 	root.threadOfReplies.recordReply(msg, s.sizes.KeptNumbers)
 	x.out.Effects = append(x.out.Effects, row.Effect{Op: row.Put, Row: replyRow(msg, root.replies)})
 	s.saveActivity(x, root)
+	if msg.Body == "" { // an import can contain deleted replies
+		s.deletedReplies.record(x.at, msg)
+	}
 	if msg.Placement == InThread {
 		s.extendThreadOnlyRun(root.thread, x.out)
 	}
@@ -319,12 +322,13 @@ func (s *State) markThreadUnread(x execution, root *activityTarget, seq uint64) 
 	s.saveActivity(x, root)
 }
 
-func (s *State) fillThreadSummary(viewer UID, t *threadOfReplies, shown *Activity) {
-	shown.Replies = t.replies
+func (s *State) fillThreadSummary(viewer UID, t *threadOfReplies, deleted threadDeletions, shown *Activity) {
+	recent := deleted.remaining(t.recent)
+	shown.Replies = t.replies - min(deleted.count, t.replies) // recovery from a corrupt store may have lost replies
 	shown.LastReply = t.lastReply()
 	shown.LastReplyDate = t.lastDate
 	var repliers []UID
-	for _, r := range slices.Backward(t.recent) {
+	for _, r := range slices.Backward(recent) {
 		if len(repliers) < s.sizes.ShownRepliers && !slices.Contains(repliers, r.author) {
 			repliers = append(repliers, r.author)
 			shown.Repliers = append(shown.Repliers, s.ShownName(r.author))
@@ -333,7 +337,7 @@ func (s *State) fillThreadSummary(viewer UID, t *threadOfReplies, shown *Activit
 	if f := t.follower(viewer); f != nil && !f.stopped {
 		shown.Following = true
 		shown.Read = f.read
-		shown.Unread = uint64(count(t.recent, f.hasNotRead))
+		shown.Unread = uint64(count(recent, f.hasNotRead))
 	}
 }
 

@@ -150,3 +150,39 @@ func TestCommandWithoutItsMessageIsRetried(t *testing.T) {
 		equal(t, cmd.info().Name, w.try(dev("ada"), cmd, Evidence{}).Code, Retry)
 	}
 }
+
+// From level 14, a deleted or removed reply is not counted, not unread and not among the repliers. A reply that was
+// deleted earlier keeps counting.
+func TestDeletedRepliesDoNotCount(t *testing.T) {
+	w := administeredAt(t, Level13)
+	w.join("cy", founding)
+	root := w.send("ada", General, "root").Seq
+	var replies []uint64
+	for _, name := range []string{"bob", "bob", "cy"} {
+		replies = append(replies, w.must(dev(name), inThread(General, root)).Seq)
+	}
+	stored := w.out.Activity
+	check := func(what, want string, changed uint64) {
+		t.Helper()
+		a := w.reload().Activity(w.uid("ada"), stored)
+		equal(t, what, fmt.Sprint(a.Replies, a.Unread, a.Repliers), want)
+		equal(t, what+": changed", a.Changed, changed)
+		equal(t, what+": last reply", a.LastReply, replies[2])
+	}
+	written := w.at.Index
+	w.must(dev("bob"), Unsend{general, replies[0]})
+	check("at level 13", "3 3 [cy bob]", written)
+	w.internal(Raise{Level: Level14})
+	w.at.Level = Level14
+	check("after the raise", "3 3 [cy bob]", written)
+
+	w.must(dev("ada"), RemoveMessage{general, replies[2]})
+	check("removed", "2 2 [bob]", w.at.Index)
+	w.must(dev("bob"), Unsend{general, replies[1]})
+	deleted := w.at.Index
+	w.refused(dev("bob"), Unsend{general, replies[1]}, Unsent)
+	check("deleted", "1 1 [bob]", deleted)
+
+	w.expireThrough(stored.Conversation, root)
+	equal(t, "rows after the root has expired", len(w.store.rows(deletedRepliesTable)), 0)
+}

@@ -253,7 +253,8 @@ var impersonalTables = strings.Fields(`
 	thread unsent edit edit_log edited activity_key reply reply_run shared_file shared_mention shared_alert reference imported_thread
 	message_layout scheduled_restore mentioned message_layout_key mentioned_key call_url missed_mention mail_relay
 	import_calendar import_continued import_update import_note imported_message restored_room thread_backlog
-	invite_rooms single_invite chosen_setting report_text backup_location backup_off_site message_blocks message_blocks_key`)
+	invite_rooms single_invite chosen_setting report_text backup_location backup_off_site message_blocks message_blocks_key
+	deleted_replies`)
 
 func (w *world) stores(t *row.Table, column string, v row.Value) bool {
 	i := slices.IndexFunc(t.Columns, func(c row.Column) bool { return c.Name == column })

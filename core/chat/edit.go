@@ -171,6 +171,7 @@ func (es *Edits) deleteMessageContent(x execution, v view, msg Message) {
 	}
 	es.tombstones = insert(es.tombstones, u, u.messageIndex, compareTombstone)
 	es.touchTombstone(u.messageIndex)
+	s.deletedReplies.record(x.at, &msg)
 	s.dropLayout(&msg, x.out)
 	s.interactions.cancelClicks(msg.Conversation, msg.Seq, msg.Seq)
 }

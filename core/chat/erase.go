@@ -93,7 +93,10 @@ func (er *Erasure) eraseThrough(at Stamp, c *conversation, through uint64, out *
 		// Marking the erased messages as read may have marked later ones too.
 		s.notifications.dropReadAlerts(v.viewer.uid, c.id)
 	}
-	s.reports.closeWhere(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
+	if s.level < levelLastingReports {
+		s.reports.closeWhere(func(r *report) bool { return r.conversation == c.id && r.seq <= through })
+	}
+	s.deletedReplies.dropThrough(c.id, through)
 	out.ErasedChanged = true
 }
 

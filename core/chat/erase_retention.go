@@ -60,7 +60,7 @@ func (c SetRetention) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.erasure.expiresReportedMessageSooner(x.callerUID(), r, c.Seconds) {
+	if s.reports.blockTheirSubject(x.at) && s.erasure.expiresReportedMessageSooner(x.callerUID(), r, c.Seconds) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}

@@ -42,7 +42,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 	if code != OK {
 		return
 	}
-	if x.at.Level >= levelReportProtection && s.reports.isReportedIn(c.Room, x.callerUID()) {
+	if s.reports.blockTheirSubject(x.at) && s.reports.isReportedIn(c.Room, x.callerUID()) {
 		x.out.Result = Result{Code: NotAllowed, Label: ReportedLabel}
 		return
 	}
@@ -54,7 +54,7 @@ func (c DeleteRoom) apply(s *State, x execution) {
 		if x.at.Level >= levelDeletedRoomAccess {
 			s.restores.saveAccessBeforeDeletion(r)
 		}
-		s.erasure.deleteRoom(x.at, r, x.out)
+		s.erasure.deleteRoom(x.at, x.callerUID(), r, x.out)
 	}
 }
 
@@ -80,7 +80,8 @@ func (r *room) isDeleted() bool { return r.thread.erasedPart().isDeletedRoom }
 // unerasedCount returns the number of messages in the conversation that retention or room deletion has not erased.
 func (c *conversation) unerasedCount() uint64 { return c.last - c.erasedPart().through }
 
-func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
+// deleteRoom erases a room, and closes its reports except those about by, who is an administrator or 0.
+func (er *Erasure) deleteRoom(at Stamp, by UID, r *room, out *Outcome) {
 	s := er.s
 	if !r.archived {
 		s.rooms.archive(r)
@@ -98,4 +99,5 @@ func (er *Erasure) deleteRoom(at Stamp, r *room, out *Outcome) {
 	s.imports.forget(r)
 	er.eraseThrough(at, &r.thread, r.thread.last, out)
 	r.thread.erased.isDeletedRoom = true
+	s.reports.closeWhere(func(open *report) bool { return open.conversation == r.thread.id && open.isShownTo(by) })
 }

@@ -92,7 +92,7 @@ func (im *Imports) finishRoom(at Stamp, r *room, c FinishImport, out *Outcome) R
 		for len(old.members) > 0 {
 			s.rooms.leave(at, old.members[0], out)
 		}
-		s.erasure.deleteRoom(at, old, out)
+		s.erasure.deleteRoom(at, 0, old, out)
 	}
 	r.topic = strings.Clone(c.Topic)
 	im.publishRoom(r, strings.Clone(c.Name), c.Archived, members, out)

@@ -74,7 +74,7 @@ func (s *State) viewForModeration(level uint8, a *account, in Where, seq uint64)
 		in.ID = v.thread.id
 	}
 	switch {
-	case s.reports.find(in.ID, seq).mayBeClosedBy(level, a):
+	case s.reports.find(in.ID, seq).mayBeClosedBy(level, a) && seq > s.erasure.ErasedThrough(in.ID):
 		return view{viewer: a, thread: s.threadOf(in.ID), room: s.rooms.byID(in.ID)}, OK
 	case code != OK:
 		return v, code

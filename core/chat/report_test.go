@@ -134,3 +134,48 @@ func TestSubjectDismissesInOldEntry(t *testing.T) {
 	equal(t, "operator's level", LevelOf(ByOperator{Command: DismissReport{}}), Level13)
 	w.must(dev("bob"), DismissReport{w.in, w.seq})
 }
+
+// expireThrough has an operator set a retention period that the first messages of a conversation then exceed.
+func (w *world) expireThrough(id ConversationID, seq uint64) {
+	w.operated(SetRetention{Cluster: true, Seconds: daySec}, OK)
+	w.internal(ExpireMessages{[]Expiry{{id, seq, w.at.Time - daySec*second}}})
+}
+
+// From level 14, a report neither blocks nor shows in its subject's commands, and stays open after its message is erased.
+func TestReportOutlivesItsMessage(t *testing.T) {
+	for name, erase := range map[string]func(reportedAdmin){
+		"retention": func(w reportedAdmin) {
+			w.must(dev("bob"), SetRetention{Cluster: true, Seconds: MaxRetentionSec})
+			w.must(dev("bob"), SetRetention{Room: w.in.ID, Seconds: daySec})
+			w.expireThrough(w.in.ID, w.seq)
+		},
+		"delete the room": func(w reportedAdmin) { w.must(dev("bob"), DeleteRoom{w.in.ID, "#ops"}) },
+	} {
+		w := withReportedAdmin(t, Level13)
+		w.internal(Raise{Level: Level14})
+		w.at.Level = Level14
+		erase(w)
+		equal(t, name+": erased", w.s.erasure.ErasedThrough(w.in.ID), w.seq)
+		equal(t, name+": for ada", w.listed("ada"), "[cy: daily: a threat]")
+		equal(t, name+": for bob", w.listed("bob"), "")
+		list, _ := w.s.reports.Reports(0, 0, 1)
+		equal(t, name+": shown as deleted", list[0].Erased.Unsent(), true)
+		equal(t, name+": readable", w.s.ConversationToRead(w.uid("ada"), w.in, w.seq), 0)
+		w.must(dev("ada"), DismissReport{w.in, w.seq})
+		equal(t, name+": texts", len(w.store.rows(reportTextTable)), 0)
+	}
+	w := withReportedAdmin(t, Level14)
+	w.must(dev("ada"), DeleteRoom{w.in.ID, "#ops"})
+	equal(t, "another administrator deletes the room", w.listed(""), "")
+}
+
+// From level 14, the reporter is told if no administrator can see the report.
+func TestReporterLearnsWhoSeesAReport(t *testing.T) {
+	for level, want := range map[uint8]string{Level13: "", Level14: OperatorsOnlyLabel} {
+		w := withReportedAdmin(t, level)
+		equal(t, "with another administrator", w.out.Result.Label, "")
+		w.operated(SetRole{Name: "ada"}, OK)
+		w.report("a threat", OK)
+		equal(t, "without one", w.out.Result.Label, want)
+	}
+}

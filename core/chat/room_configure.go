@@ -2,6 +2,7 @@ package chat
 
 import (
 	"fmt"
+	"slices"
 
 	"parley/core/chat/internal/chars"
 	"parley/core/chat/internal/codec"
@@ -285,19 +286,34 @@ func (rs *RoomSet) mayOnlyReply(a *account, r *room) bool {
 	return r.options[OwnersOnly] && !rs.isManager(a, r)
 }
 
-// joinDefaultRooms adds a new account to #general, and then to the rooms with AutoJoin, in name order.
-func (rs *RoomSet) joinDefaultRooms(a *account) {
+// admitPromotedGuest adds a guest who has become a member to the rooms that a new member joins. Unlike a new account, it
+// may have devices, so each join gets an event.
+func (rs *RoomSet) admitPromotedGuest(x execution, a *account) {
+	if rs.s.level < levelPromotedGuests || a.program {
+		return
+	}
+	for _, m := range rs.joinDefaultRooms(a) {
+		rs.s.emitJoined(x.at, m, x.out)
+	}
+}
+
+// joinDefaultRooms adds an account to #general, and then to the rooms with AutoJoin, in name order. It returns the new
+// memberships.
+func (rs *RoomSet) joinDefaultRooms(a *account) []*membership {
+	before := slices.Clone(a.rooms)
+	isOld := func(m *membership) bool { return slices.Contains(before, m) }
 	rs.joinGeneral(a)
 	for _, r := range rs.unarchived {
 		if r.options[AutoJoin] {
 			rs.joinIfAllowed(r, a)
 			// Record a self-join. Otherwise the account would count as invited by the room's creator.
-			if m := r.member(a); m != nil {
+			if m := r.member(a); m != nil && (rs.s.level < levelPromotedGuests || !isOld(m)) {
 				m.addedBy = a.uid
 				rs.touchAddedBy(m)
 			}
 		}
 	}
+	return slices.DeleteFunc(slices.Clone(a.rooms), isOld)
 }
 
 // roomOptionTable has a row for each option that is on.

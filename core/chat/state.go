@@ -71,6 +71,8 @@ type State struct {
 	profileZones  profileZones
 	restores      restores
 
+	deletedReplies deletedReplies
+
 	changed changes
 	chained []byte            // scratch of Chain
 	values  []row.Value       // what is left of the block that rows are cut from …
@@ -124,6 +126,7 @@ func (s *State) empty() {
 	s.keywords.s = s
 	s.threadIndex.s = s
 	s.edits.s = s
+	s.deletedReplies.s = s
 	s.certificates.s = s
 	s.logSummary.s = s
 	s.sidebars.s = s

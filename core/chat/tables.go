@@ -52,7 +52,7 @@ var tables = []*table{
 	blocksState, blocksKeys.state(), interactionTableState, slashCommandState, backlogState,
 	addedMemberState,
 	inviteRoomsState, guestInviterState, arrivalState, keywordState, profileZoneState,
-	deletedRoomAccessState,
+	deletedRoomAccessState, deletedRepliesState,
 	knowledgeState, pauseReasonsState, watchedBotState, ssoDoubtState,
 	interactionSourceState, privateItemState,
 }

@@ -34,7 +34,7 @@ type Report struct {
 	Date   int64
 	Reason string
 
-	// ReportedText is the text that was reported, if the message has since been edited, deleted or removed.
+	// ReportedText is the text that was reported, if the message has since been edited, deleted, removed or erased.
 	ReportedText string
 }
 
@@ -62,11 +62,13 @@ func (q ListReports) start(m *Machine, a asking) {
 	m.fetchMessages(f, f.places, a.out)
 }
 
-// messageIndexes returns the sorted log indexes of the messages that are reported on the page.
+// messageIndexes returns the sorted log indexes of the messages that are reported on the page and still have rows.
 func (q ListReports) messageIndexes(m *Machine, viewer chat.UID) (entries []uint64) {
 	list, _ := m.chat.Reports().Reports(viewer, q.After, m.chat.Sizes().ListedReports)
 	for _, r := range list {
-		entries = append(entries, r.Message)
+		if r.Erased == nil {
+			entries = append(entries, r.Message)
+		}
 	}
 	slices.Sort(entries)
 	return slices.Compact(entries)
@@ -98,13 +100,11 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 	open, more := m.chat.Reports().Reports(uid, q.After, m.chat.Sizes().ListedReports)
 	list := &ReportList{Open: m.chat.Reports().CountOpen(uid)}
 	for _, r := range open {
-		msg, err := chat.MessageOf(rows[slices.Index(f.places, r.Message)])
+		msg, err := m.reportedMessage(&f, rows, uid, r)
 		if err != nil {
 			m.stop("read reported messages: %v", err)
 			return
 		}
-		// A report shows only what the message's author wrote, without other users' reactions and replies.
-		msg = f.mentions.annotate(uid, m.chat.Edits().WithRevisions(msg, f.edits))
 		if r.Text == msg.Body {
 			r.Text = ""
 		}
@@ -115,6 +115,16 @@ func (m *Machine) reportsFetched(f fetch, rows []row.Row, out *Output) {
 		}
 	}
 	m.reply(f.call, Reply{Class: session.Applied, Pos: m.pos(m.applied), Reports: list}, out)
+}
+
+// reportedMessage returns the message of a report with only what its author wrote, and so without other users' reactions
+// and replies.
+func (m *Machine) reportedMessage(f *fetch, rows []row.Row, viewer chat.UID, r chat.Report) (chat.Message, error) {
+	if r.Erased != nil {
+		return *r.Erased, nil
+	}
+	msg, err := chat.MessageOf(rows[slices.Index(f.places, r.Message)])
+	return f.mentions.annotate(viewer, m.chat.Edits().WithRevisions(msg, f.edits)), err
 }
 
 func (l *ReportList) size() (n int) {

@@ -146,7 +146,7 @@ func (f Filter) allowsTraits(m *chat.Message) bool {
 	if m.Files != nil {
 		has |= HasFile
 	}
-	if m.Placement != chat.InConversation || (m.Activity != nil && m.Activity.Replies > 0) {
+	if m.Placement != chat.InConversation || (m.Activity != nil && m.Activity.LastReply != 0) {
 		has |= IsThread
 	}
 	return has&f.With == f.With && has&f.Without == 0

@@ -332,3 +332,20 @@ func TestConversationsBeginLater(t *testing.T) {
 	p.until("bob history ada", "up to number 4")
 	p.does("ada audit", exit.No, "1 missing", "to bob: lost")
 }
+
+// The reporter learns that no administrator sees a report about the only one. It doesn't block her commands, and keeps
+// its text after she has deleted the room.
+func TestReportAboutTheOnlyAdministrator(t *testing.T) {
+	tier.Slow(t)
+	p := newInProcess(t)
+	p.operate(chat.SetRole{Name: "ada", Admin: true})
+	p.does("ada room create secret", 0)
+	p.does("ada send #secret threat", 0)
+	p.does("bob report #secret last", 0, "No administrator can see this report")
+	p.does("ada retention 36500 --yes --all-rooms", 0)
+	p.does("ada room delete secret --confirm secret", 0)
+	p.does("ada reports", 0, "There are no open reports.")
+	p.operate(chat.SetRole{Name: "bob", Admin: true})
+	list := p.does("bob reports", 0, "ada wrote in #secret (message", "The reported text was: threat")
+	p.does("bob reports dismiss "+strings.Fields(list)[1], 0, "Dismissed")
+}

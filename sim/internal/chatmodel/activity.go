@@ -358,6 +358,11 @@ func (m *Model) markThread(e *Entry, by *Account, c chat.MarkThread) chat.Result
 	return chat.Result{Conversation: s.in.ID, Seq: s.readMark(by)}
 }
 
+// uncountReply records that a message, which need not be a reply, has been deleted.
+func (m *Model) uncountReply(msg *Message) {
+	msg.uncountedAt = valueIf(m.Level() >= levelDeletedReplies, m.stamp.Index)
+}
+
 // shownActivity returns a message's reactions, pin and thread summary as an account sees them at a log position, or
 // nil.
 func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activity {
@@ -366,8 +371,17 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 		return nil
 	}
 	last := t.lastReply()
-	shown := &chat.Activity{Changed: t.since, Replies: uint64(len(t.replies)), LastReply: last.Seq,
-		LastReplyDate: last.Date, Read: t.readMark(a)}
+	shown := &chat.Activity{Changed: t.since, LastReply: last.Seq, LastReplyDate: last.Date, Read: t.readMark(a)}
+	isDeleted := func(reply *Message) bool {
+		return reply.uncountedAt != 0 && reply.uncountedAt <= pos && msg.Seq > m.Conversation(msg.Conversation).ErasedThrough(pos)
+	}
+	for _, reply := range t.replies {
+		if isDeleted(reply) {
+			shown.Changed = max(shown.Changed, reply.uncountedAt)
+		} else {
+			shown.Replies++
+		}
+	}
 	for _, emoji := range t.emoji {
 		all := t.reactors(emoji)
 		r := chat.Reaction{Emoji: emoji, Count: len(all), Mine: slices.Contains(all, a)}
@@ -382,6 +396,9 @@ func (m *Model) shownActivity(a *Account, msg *Message, pos uint64) *chat.Activi
 	shown.Following = shown.Read != 0
 	var repliers []chat.UID
 	for _, reply := range slices.Backward(t.replies[max(0, len(t.replies)-m.sizes.KeptNumbers):]) {
+		if isDeleted(reply) {
+			continue
+		}
 		if len(repliers) < m.sizes.ShownRepliers && !slices.Contains(repliers, reply.Author) {
 			repliers = append(repliers, reply.Author)
 			shown.Repliers = append(shown.Repliers, m.authorName(reply.Author, pos))

@@ -100,6 +100,7 @@ type Message struct {
 	// removed some of them. The erasure sweep must replace it.
 	activityBeforeErasure string
 	sweptAt               uint64 // index of the sweep entry that removed all its texts
+	uncountedAt           uint64 // index from which it no longer counts as a reply, because it was deleted; otherwise 0
 	threadOnlyCount       uint64 // number of thread-only messages up to and including this one
 
 	mentioned []*mentionedText
@@ -473,6 +474,7 @@ func (m *Model) replaceText(e *Entry, msg *Message, edit Edit) chat.Result {
 		s.emoji = nil
 		s.pinnedBy = nil
 		m.saveActivity(s, false)
+		m.uncountReply(msg)
 	}
 	if !v.IsDirect() {
 		m.countMentions(v, by, msg, nil)

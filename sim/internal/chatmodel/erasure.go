@@ -72,7 +72,7 @@ func (m *Model) setRetention(by *Account, c chat.SetRetention) chat.Result {
 			valueIf(v != nil, m.retention.now()))
 		return r.isAbout(by) && after > 0 && (before <= 0 || after < before)
 	}
-	if firstMatch(m.openReports(Now), shortens) != nil {
+	if m.Level() < levelLastingReports && firstMatch(m.openReports(Now), shortens) != nil {
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	}
 	if own.now() != c.Seconds {
@@ -123,7 +123,7 @@ func (m *Model) eraseThrough(v *Conversation, through uint64) {
 
 // dropErasedAlertsAndReports ends the pending notifications and moderation reports about messages that are now erased.
 // It also closes the reports that the given account has filed, except that those about the caller only lose their
-// reasons.
+// reasons. From feature level 14, a report outlives a message that is erased with the start of its conversation.
 func (m *Model) dropErasedAlertsAndReports(by *Account) {
 	m.expected.changesErasure = true
 	survives := func(r *moderationReport) bool { return r.isAbout(m.expected.caller) }
@@ -133,7 +133,10 @@ func (m *Model) dropErasedAlertsAndReports(by *Account) {
 	for _, a := range m.accounts {
 		m.endAlerts(a, coverage.AlertErased, func(alert *Alert) bool { return m.IsErased(alert.Message, Now) })
 	}
-	isErased := func(r *moderationReport) bool { return (r.by == by && !survives(r)) || m.IsErased(r.message, Now) }
+	isErased := func(r *moderationReport) bool {
+		hasExpired := m.Level() < levelLastingReports && m.IsErased(r.message, Now)
+		return (r.by == by && !survives(r)) || hasExpired || m.ownerOf(r.message).Erased(Now)
+	}
 	m.markIf(m.closeReports(isErased), coverage.ReportErased)
 }
 
@@ -154,7 +157,7 @@ func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 		return errorResult(code)
 	case lowerASCII(c.Name) != v.key.now():
 		return errorResult(chat.NotConfirmed)
-	case own != nil:
+	case own != nil && m.Level() < levelLastingReports:
 		return chat.Result{Code: chat.NotAllowed, Label: chat.ReportedLabel}
 	case v.Deleted(Now):
 		return chat.Result{Conversation: v.ID}
@@ -163,11 +166,12 @@ func (m *Model) deleteRoom(by *Account, c chat.DeleteRoom) chat.Result {
 	m.markIf(v.Importing(Now), coverage.ImportAbandoned)
 	r := chat.Result{Conversation: v.ID, Discarded: v.Last() - v.ErasedThrough(Now)}
 	m.expected.auditPrefix = fmt.Sprintf("deleted the room %s with %d message", v.Name, r.Discarded)
-	m.removeRoom(v)
+	m.removeRoom(v, by)
 	return r
 }
 
-func (m *Model) removeRoom(v *Conversation) {
+// removeRoom deletes a room, and closes its reports except those about by, which may be nil.
+func (m *Model) removeRoom(v *Conversation, by *Account) {
 	m.archive(v)
 	for _, member := range v.Members {
 		m.removeMember(member, true)
@@ -178,6 +182,8 @@ func (m *Model) removeRoom(v *Conversation) {
 	v.deletedAt = m.stamp.Index
 	m.endHooks(func(p *Integration) bool { return p.Room == v })
 	m.eraseThrough(v, v.Last())
+	closes := func(r *moderationReport) bool { return r.message.Conversation == v.ID && !r.isAbout(by) }
+	m.markIf(m.closeReports(closes), coverage.ReportErased)
 }
 
 func (m *Model) eraseUser(by *Account, c chat.EraseUser) (r chat.Result) {

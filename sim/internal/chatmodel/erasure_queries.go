@@ -198,7 +198,9 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 		return a == b
 	}
 	for i := range got.Reports {
-		s.checkFiles(&got.Reports[i].Message, m.MessageOf(got.Reports[i].Message.Index))
+		if msg := m.MessageOf(got.Reports[i].Message.Index); msg == nil || !m.IsErased(msg, pos) {
+			s.checkFiles(&got.Reports[i].Message, msg)
+		}
 	}
 	texts := s.differenceAtAnyReadPosition(0, func(at readPositions) *difference {
 		var want []replica.Report
@@ -206,6 +208,9 @@ func (s *Server) reportsDifference(by *Account, q replica.ListReports, got *repl
 			v := m.Conversation(r.message.Conversation)
 			hit := replica.Hit{Message: readPositions{pos, at.requestPos}.text(v, r.message), In: v.neutralName(pos),
 				Author: m.authorName(r.message.Author, pos)}
+			if msg := r.message; m.IsErased(msg, pos) {
+				hit.Message = chat.Message{Index: msg.Index, Conversation: v.ID, Seq: msg.Seq, Author: msg.Author, Edited: r.since}
+			}
 			reported := valueIf(r.text != hit.Message.Body, r.text)
 			m.markIf(reported != "", coverage.ReportedTextShown)
 			want = append(want, replica.Report{Hit: hit, ID: r.since, By: r.by.displayedName(pos), Date: r.date,

@@ -248,6 +248,9 @@ func (m *Model) writeImported(
 	m.expected.changedCounts = nil
 	m.expected.silent = true
 	m.compareImported(msg, got)
+	if c.Body == "" {
+		m.uncountReply(msg)
+	}
 	if author.Erased(Now) {
 		m.observer.RecordMark(coverage.ImportedOfErased)
 		msg.Edits = append(msg.Edits, Edit{Index: author.erasedAt, authorErased: true})
@@ -389,7 +392,7 @@ func (m *Model) finishRoom(v *Conversation, people []*Account, c chat.FinishImpo
 		for _, member := range old.Members {
 			m.endMembership(member)
 		}
-		m.removeRoom(old)
+		m.removeRoom(old, nil)
 	}
 	m.observer.RecordMark(coverage.RoomImported)
 	v.topic.set(m.stamp.Index, c.Topic)

@@ -121,7 +121,7 @@ func (m *Model) removableMessage(by *Account, c chat.RemoveMessage) (*Message, c
 
 func (m *Model) removeMessage(e *Entry, by *Account, c chat.RemoveMessage) chat.Result {
 	msg, code := m.removableMessage(by, c)
-	if reported := m.reportedIn(by, c.In, c.Seq); reported != nil && code != chat.OK {
+	if reported := m.reportedIn(by, c.In, c.Seq); reported != nil && code != chat.OK && !m.IsErased(reported, Now) {
 		m.observer.RecordMark(coverage.RemovedForReport)
 		msg = reported
 		code = chat.OK
@@ -165,9 +165,7 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 	default:
 		m.observer.RecordMark(coverage.MessageReported)
 		m.checkReportedText(msg, text)
-		moderator := firstMatch(m.accounts,
-			func(a *Account) bool { return a.receivesWarnings() && m.mayResolveReports(a, msg) })
-		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && moderator != nil {
+		if m.reportedMessage(msg.Conversation, msg.Seq, Now) == nil && m.hasModerator(msg) {
 			m.postWarning(
 				"A message was reported. The page has it under Administration, Reports; so has the command parley reports.",
 			)
@@ -177,7 +175,13 @@ func (m *Model) reportMessage(e *Entry, by *Account, c chat.ReportMessage) chat.
 		r.reason.set(m.stamp.Index, c.Reason)
 		m.reports = append(m.reports, r)
 	}
-	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq}
+	label := valueIf(m.Level() >= levelLastingReports && !m.hasModerator(msg), "operators-only")
+	return chat.Result{Conversation: msg.Conversation, Seq: msg.Seq, Label: label}
+}
+
+// hasModerator reports whether any administrator would see a report on a message.
+func (m *Model) hasModerator(msg *Message) bool {
+	return slices.ContainsFunc(m.accounts, func(a *Account) bool { return a.receivesWarnings() && m.mayResolveReports(a, msg) })
 }
 
 // checkReportedText checks that a new report keeps a text that its message has had. An edit may have overtaken the

@@ -179,7 +179,27 @@ func (m *Model) changeRole(by *Account, c chat.SetRole) chat.Result {
 	if c.Guest && !wasGuest {
 		m.restrictToRooms(a, kept)
 	}
+	if wasGuest && !c.Guest {
+		m.admitPromotedGuest(a)
+	}
 	return r
+}
+
+// admitPromotedGuest adds a person who is no longer a guest to the default rooms, with an event for each.
+func (m *Model) admitPromotedGuest(a *Account) {
+	if m.Level() < levelPromotedGuests || a.IsIntegration() {
+		return
+	}
+	m.joinDefaultRooms(a)
+	joined := filter(a.rooms, func(member *Membership) bool {
+		return member.since == m.stamp.Index && !member.Conversation.Private
+	})
+	for _, member := range joined {
+		member.hasJoinEvent = false
+		if m.hasFeedSpace(a) {
+			m.addDeferredEvents(member)
+		}
+	}
 }
 
 // restrictToRooms removes a member who becomes a guest from everything but their group DMs and the given rooms.

@@ -78,7 +78,7 @@ func (m *Model) joinGeneral(a *Account) { m.joinIfOpen(m.findRoom(chat.Where{Nam
 
 func (m *Model) joinIfOpen(v *Conversation, a *Account) {
 	full := func(limit string) bool { return m.settings.limitReached(limit, m.LimitUsage(limit, a, a, v)) }
-	mayJoin := v != nil && !v.Private && !a.Guest()
+	mayJoin := v != nil && !v.Private && !a.Guest() && v.Member(a, Now) == nil
 	if mayJoin && !full("max-members") && !full("cluster-memberships") {
 		m.addMembership(v, a).addedBy = valueIf(v.autoJoin.now(), a)
 	}

@@ -345,6 +345,8 @@ func (k *Checks) isRowOfSweptMessage(r row.Row) bool {
 	id := chat.ConversationID(column("conversation"))
 	seq := column("seq")
 	switch msg := m.MessageOf(column("message")); {
+	case r.Table.Name == "report" && slices.Contains(m.ReportedMessages(), msg): // an open report outlives its message
+		return false
 	case r.Table.Name == "unsent", r.Table.Name == "erasure":
 		// Rows of "unsent" expire after a day, and "erasure" records the progress of a sweep.
 		return false

@@ -137,7 +137,8 @@ func (d *Dialogue) showThread(t cluster.Thread) []Action {
 	root := &t.Messages[0]
 	replies := t.Messages[1:]
 	acts := d.pastLines(t.Messages[:1])
-	if root.Activity != nil && root.Activity.Replies > uint64(len(replies)) {
+	counted := slices.DeleteFunc(slices.Clone(replies), func(e event.Event) bool { return e.Unsent() })
+	if len(replies) >= threadReplyLimit && root.Activity != nil && root.Activity.Replies > uint64(len(counted)) {
 		acts = append(acts, d.shellHint(fmt.Sprintf("earlier replies: parley history '%s' --thread %d --limit 0",
 			root.Peer(), t.Root))...)
 	}

@@ -73,6 +73,9 @@ func (m *model) applyEvent(e event.Event) {
 			p.updateMessages(func(old *event.Event) bool { return followEdit(old, e) })
 		})
 		m.applyEdit(e)
+		if e.Root() != 0 && e.Unsent() { // the servers push no new thread summary
+			m.forEachPaneOf(e.Conversation, (*pane).reload)
+		}
 		if e.Root() != 0 { // the edit may have added or removed a mention
 			l.lastChecked = nil
 			l.stale.threads = true

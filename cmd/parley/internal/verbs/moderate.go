@@ -195,8 +195,13 @@ func reportMessage(m messageRef, reason string) cluster.Job {
 				p.Hint = "shorten it, or leave it out"
 			}
 		}
-		return messageResult(s, reply, "reported", name, cmd.Seq,
-			"Reported message %d in %s. The administrators can now read it."), err
+		r = messageResult(s, reply, "reported", name, cmd.Seq, "Reported message %d in %s.")
+		r.Notes = []string{"Every administrator except the message's author can now read it."}
+		if reply.Result.Label == chat.OperatorsOnlyLabel {
+			r.Notes = []string{"No administrator can see this report, because there is none besides the message's author. " +
+				"Ask the server operator to review it with parleyd reports."}
+		}
+		return r, err
 	}
 }
 
@@ -312,8 +317,11 @@ func addReport(r *cluster.JobResult, s *cluster.Session, one replica.Report) {
 	if e.Unsent() {
 		body = "(" + render.RemovalReason(e.AsQuote()) + ")"
 	}
-	text += fmt.Sprintf("\n  %s wrote in %s at %s (message %d): %s",
-		safe.Text(one.Author), safe.Text(one.In), format.Clock(e.Date), e.Seq, body)
+	place := safe.Text(one.In)
+	if e.Date != 0 { // the date is erased with the message
+		place += " at " + format.Clock(e.Date)
+	}
+	text += fmt.Sprintf("\n  %s wrote in %s (message %d): %s", safe.Text(one.Author), place, e.Seq, body)
 	switch {
 	case one.ReportedText != "":
 		text += "\n  " + reportedText(one)

@@ -3,6 +3,7 @@
 // and sent through the outbox.
 
 import { on, state, store, stored } from '../lib/state.js';
+import { ask } from '../net/connection.js';
 import { aboutMessage, run } from '../net/sender.js';
 import { customKey } from './custom_emoji.js';
 import { offlineCommands, runOrQueue } from './offline_changes.js';
@@ -216,6 +217,13 @@ export const follow = ({ conversation, seq }, stop, about) =>
   runOrQueue({ follow: { in: { id: conversation }, seq, stop } }, aboutMessage(about));
 
 on('activity', takeActivity);
+
+// The servers push no new thread summary when a reply is deleted.
+on('push', async ({ event: { kind, conversation }, message: m }) => {
+  if (kind !== 'EVENT_KIND_EDIT' || !m?.unsent || !newest.has(`${conversation}/${m.replyTo}`)) return;
+  const reply = await ask({ history: { conversation, after: m.replyTo - 1, limit: 1 } }).catch(() => null);
+  for (const { seq, activity } of reply?.thread.messages ?? []) takeActivity({ conversation, seq, activity }, true);
+});
 
 on('outbox', (box) => {
   const was = queued;

@@ -101,7 +101,7 @@ function renderCase({ m, where, reports }) {
       'p',
       el('b', authorOf(m.name, m.program)),
       ' ',
-      el('small', place, ` · ${dayAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited'),
+      el('small', place, m.date > 0 && ` · ${dayAndTime(m.date)}`, m.body && m.edited > 0 && ' · edited'),
     ),
     el(
       'div.said',

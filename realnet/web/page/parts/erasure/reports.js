@@ -46,8 +46,13 @@ export function report(m) {
       throw Object.assign(new Error(`This reason is ${bytes} bytes long. The limit is ${MAX_REASON}.`), {
         field: 'reason',
       });
-    await runNow({ reportMessage: { in: { id: m.conversation }, seq: m.seq, reason } }, null, aboutMessage(m));
-    toast('Message reported to the administrators.');
+    const command = { reportMessage: { in: { id: m.conversation }, seq: m.seq, reason } };
+    const { result } = await runNow(command, null, aboutMessage(m));
+    toast(
+      result?.label === 'operators-only'
+        ? 'Reported, but there is no administrator besides the author. Ask the person who runs the server to review it.'
+        : 'Message reported to the administrators.',
+    );
   });
 }
 
