@@ -92,7 +92,8 @@ func countMet(met map[string]int, m *chatmodel.Model, r *Result) {
 		for cmd != nil {
 			met[outcomeName(reflect.TypeOf(cmd).Name(), result.Code)]++
 			by, _ := cmd.(chat.ByOperator)
-			cmd = by.Command
+			post, _ := cmd.(chat.Post)
+			cmd = cmp.Or(by.Command, post.InnerCommand())
 		}
 		if limit, _, ok := strings.Cut(result.Label, "="); ok {
 			met[limit]++
