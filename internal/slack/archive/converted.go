@@ -21,13 +21,19 @@ type Converted struct {
 	// Text converts a message, or a topic in its Body, to Parley's text. conversation is an ID.
 	Text func(m *Message, conversation string, names slack.Names) string
 
-	Partial    bool // the export leaves out some users and channels on purpose
-	InviteOnly bool // some public channels are public only because all the export's users could read them
+	Partial     bool   // the export leaves out some users and channels on purpose
+	PublicTeams []Team // the teams that have public channels in Conversations
 
 	// The remaining fields are for the report, and are safe to print.
 	Adapted, Omitted []string // sentences
 	Lost             []string // the part of Omitted that fails verification, such as "2 emoji"
-	Warning          string   // why the operator must confirm the import, or ""
+}
+
+// Team is a group of channels, whose IDs start with its name and a slash.
+type Team struct {
+	Name    string
+	IsOpen  bool            // users can join it without an invite, subject to restrictions that the export omits
+	Members map[string]bool // by user ID; only active users who aren't guests
 }
 
 // The subtypes of converted records that are counted, but not imported.

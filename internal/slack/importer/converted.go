@@ -7,6 +7,7 @@ import (
 
 	"parley/core/chat"
 	"parley/internal/slack/archive"
+	"parley/internal/text/textformat"
 	"parley/realnet/slack"
 )
 
@@ -25,9 +26,6 @@ func (x *Export) adoptConverted() {
 	}
 	for _, text := range x.converted.Omitted {
 		x.report.addAdaptation(Omitted, "%s", text)
-	}
-	if x.converted.Warning != "" {
-		x.report.addAdaptation(Omitted, "%s", x.converted.Warning)
 	}
 }
 
@@ -58,37 +56,57 @@ func (p *plan) conversionWarnings() (warnings []string) {
 	if p.converted == nil {
 		return nil
 	}
-	if p.converted.Warning != "" {
-		warnings = append(warnings, p.converted.Warning)
-	}
-	warn := func(format string, names []string) {
-		if len(names) > 0 {
-			text := fmt.Sprintf(format, strings.Join(names, ", "), p.product())
+	warn := func(names []string, what, advice string) {
+		if shown := min(len(names), 20); shown > 0 {
+			text := fmt.Sprintf("Users who may have no access to %s in %s would get access here: %s%s. %s",
+				what, p.product(), strings.Join(names[:shown], ", "), textformat.AndMore(len(names)-shown), advice)
 			warnings = append(warnings, text)
 			p.report.addAdaptation("readers", "%s", text)
 		}
 	}
-	warn("%s would be able to read public rooms here that they can't read in %s", p.outsiders())
-	warn("%s would be able to read #general, which is always public, but may not be able to read it in %s",
-		p.newReadersOfGeneral())
+	for _, team := range p.converted.PublicTeams {
+		advice := "To make its rooms private, pass --private-team " + team.Name
+		if team.IsOpen {
+			advice = "The team is open, but the export doesn't say whether it admits only certain email domains or groups. " + advice
+		}
+		warn(p.outsidersOf(team), "the public channels of the team "+team.Name, advice)
+	}
+	warn(p.newReadersOfGeneral(), "the earlier posts in #general",
+		"That room is always public, so to prevent this, create guest accounts for them and pass --match")
 	return warnings
 }
 
-// outsiders returns the cluster's members who are guests in the export, or who were never invited to its invite-only
-// team. Administrators are exempt, because they can join any team.
-func (p *plan) outsiders() (names []string) {
-	if p.resumed || !slices.ContainsFunc(p.targets, func(t *target) bool { return t.kind == public }) {
+// willBeMember reports whether a user can read all public rooms after the import.
+func (p *plan) willBeMember(who *person) bool {
+	if who.matchedExisting { // the import doesn't change such an account
+		return isActiveMember(p.livingAccounts[who.uid])
+	}
+	return who.exportRole == chat.AsMember && who.role.IsRealAccount()
+}
+
+func isActiveMember(a chat.Account) bool {
+	return a.UID != 0 && roleOf(a) == chat.AsMember && !a.Suspended
+}
+
+// outsidersOf returns the users who could read a team's public rooms without being its members. Administrators are
+// exempt. So are the accounts that a whole export doesn't list, if the team is open.
+func (p *plan) outsidersOf(team archive.Team) (names []string) {
+	if !slices.ContainsFunc(p.targets, func(t *target) bool {
+		return t.kind == public && t.exported.kind == public && strings.HasPrefix(t.exported.id, team.Name+"/")
+	}) {
 		return nil
 	}
-	roles := map[chat.UID]chat.ImportRole{}
+	isExported := map[chat.UID]bool{}
 	for _, who := range p.people.all {
-		roles[who.uid] = who.exportRole
+		isExported[who.uid] = true
+		isAdmin := p.livingAccounts[who.uid].Admin || (who.admin && who.exportRole == chat.AsMember)
+		if p.willBeMember(who) && !team.Members[who.id] && !isAdmin {
+			names = append(names, who.name)
+		}
 	}
+	asksAboutOthers := !team.IsOpen || p.converted.Partial
 	for _, a := range p.site.Living {
-		role, isExported := roles[a.UID]
-		isOutsider := (isExported && role != chat.AsMember) || (!isExported && p.converted.InviteOnly)
-		isOrdinaryMember := roleOf(a) == chat.AsMember && !a.Admin && !a.Suspended
-		if isOutsider && isOrdinaryMember {
+		if asksAboutOthers && !isExported[a.UID] && isActiveMember(a) && !a.Admin {
 			names = append(names, a.Name)
 		}
 	}
@@ -106,22 +124,47 @@ func (p *plan) newReadersOfGeneral() (names []string) {
 	}
 	var listed map[*person]bool
 	for _, t := range p.targets {
-		if t.id != p.site.Conversations[n].ID {
+		if p.people.sourceKey(t.exported.sourceID()) != p.site.Conversations[n].Source {
 			continue
 		}
-		if t.exported.kind == public {
+		if t.kind == public {
 			return nil
 		}
 		listed = setOf(t.members)
 	}
 	for _, who := range p.people.all {
-		account, lives := p.livingAccounts[who.uid]
-		readsAlready := lives && !account.Guest && !account.Suspended
-		if who.exportRole == chat.AsMember && who.role.IsRealAccount() && !readsAlready && !listed[who] {
+		if p.willBeMember(who) && !isActiveMember(p.livingAccounts[who.uid]) && !listed[who] {
 			names = append(names, who.name)
 		}
 	}
 	return names
+}
+
+// replaceGeneral returns the target that continues t. #general can't become private, so a channel that is no longer
+// public is imported again as a private room.
+func (p *plan) replaceGeneral(t *target) *target {
+	if p.converted == nil || t.imported.Name != chat.General || !t.imported.Done {
+		return t
+	}
+	next := p.newTarget(t.exported, "+private")
+	becomesPrivate := t.exported.kind != public && !p.isOlderExport
+	if !becomesPrivate && next.id == 0 && !p.wasDeleted(next) {
+		return t
+	}
+	next.entries = slices.Clone(t.entries)
+	next.replaces = []*target{t}
+	p.report.addAdaptation("access", "#general is always public, so it gets no more updates, and %s continues in a private room",
+		t.exported.id)
+	return next
+}
+
+// isMatchedBefore reports whether an earlier import of a converted export gave an account to one of its users. A match
+// file names users, so in a later export the same line can refer to a stranger who has taken over the name.
+func (p *plan) isMatchedBefore(account chat.UID) bool {
+	return p.converted != nil && p.workspaceState.Followed != 0 &&
+		slices.ContainsFunc(p.site.Accounts, func(a chat.ImportedAccount) bool {
+			return a.UID == account && strings.HasPrefix(a.Source, p.people.sourceKey(""))
+		})
 }
 
 // pairWithoutID pairs a noted message of a converted export. Its ts identifies it only while it is alone in its

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"parley/core/chat"
+	"parley/internal/slack/archive"
 	"parley/internal/slack/mattermost"
 )
 
@@ -64,7 +65,7 @@ func (c *cluster) tryBulk(run way, lines bulk, o Options) (*Report, error) {
 	c.t.Helper()
 	text := strings.Join(lines, "\n")
 	source, _ := mattermost.FromFile(strings.NewReader(text), int64(len(text))) // only a zip can fail to open
-	converted, err := source.Convert(context.Background(), new(memoryFile))
+	converted, err := source.Convert(context.Background(), new(memoryFile), mattermost.Options{})
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -99,7 +100,11 @@ func (c *cluster) stops(lines bulk, o Options, want ...string) {
 	if err == nil || c.index != before {
 		c.t.Fatalf("the import returned %v after %d commands", err, c.index-before)
 	}
-	wantAll(c.t.(*testing.T), err.Error(), want...)
+	text := err.Error()
+	if problem, ok := errors.AsType[*archive.Error](err); ok {
+		text += "\n" + problem.Hint
+	}
+	wantAll(c.t.(*testing.T), text, want...)
 }
 
 var acme = []string{
@@ -183,20 +188,101 @@ func TestMattermostAccess(t *testing.T) {
 	}
 }
 
-// The import asks before someone outside an invite-only team can read its rooms, and before it trusts a short export.
+// The import asks before someone who may have had no access to a team can read its rooms.
 func TestMattermostNeedsConsent(t *testing.T) {
-	lines := []string{bulkTeam("acme", false), bulkChannel("acme/town-square", "O"),
-		bulkUser("bob", "Bob", "acme/town-square"), bulkPost("acme/town-square", "bob", 1, "a")}
-	used := inUse(t)
-	used.does(2, chat.Signup{Name: "eve"})
-	used.stops(bulkAt(1, lines...), Options{}, "eve would be able to read public rooms")
+	team := func(second int, isOpen bool, more ...string) bulk {
+		return append(bulkAt(second, bulkTeam("acme", isOpen), bulkChannel("acme/town-square", "O"),
+			bulkUser("bob", "Bob", "acme/town-square"), bulkPost("acme/town-square", "bob", 1, "a")), more...)
+	}
+	withEve := func(c *cluster) *cluster {
+		c.does(2, chat.Signup{Name: "eve"})
+		return c
+	}
+	outsider := bulkUser("cy", "Cy", "other/dev")
+	t.Run("open team", func(t *testing.T) {
+		c := newCluster(t)
+		c.stops(team(1, true, outsider), Options{}, "here: cy", "email domains or groups", "--private-team acme")
+		c.importsBulk(team(1, true), Options{})
+		c.stops(team(2, true, outsider), Options{}, "here: cy")
+	})
+	t.Run("account that isn't in the export", func(t *testing.T) {
+		c := withEve(inUse(t))
+		c.stops(team(1, false), Options{}, "eve")
+		c.importsBulk(team(1, false), Options{})
+		c.stops(team(2, false, bulkChannel("acme/new", "O")), Options{}, "eve")
+	})
+	t.Run("filtered export", func(t *testing.T) {
+		lines := team(1, true)
+		lines[0] = `{"type":"version","version":1,"info":{"additional":{"team_name":"acme"}}}`
+		withEve(inUse(t)).stops(lines, Options{}, "eve")
+	})
+	t.Run("guest is matched to a member", func(t *testing.T) {
+		c := withEve(inUse(t))
+		c.importsBulk(team(1, true), Options{})
+		guest := bulkLine("user", `"username":"cy","roles":"system_guest","teams":[{"name":"acme"}]`)
+		c.stops(team(2, true, guest), Options{Matches: []Match{{"cy", "eve", 1}}}, "here: eve")
+	})
+	t.Run("general", func(t *testing.T) {
+		c := newCluster(t)
+		c.importsBulk(team(1, false), Options{})
+		c.stops(team(2, false, outsider), Options{}, "#general", "cy")
+	})
+}
 
+// A match file from an earlier import doesn't give a new user's conversations to the user who had the name before.
+func TestMattermostOutdatedMatch(t *testing.T) {
+	c := inUse(t)
+	c.does(2, chat.Signup{Name: "eve"})
+	o := Options{Matches: []Match{{"bob", "eve", 1}}}
+	for second := range 2 {
+		c.importsBulk(acmeAt(1+second, bulkPost("acme/town-square", "bob", 1, "a")), o)
+	}
+	later := bulkAt(3, acme[0], acme[1], acme[2], acme[3], bulkUser("robert", "Bob", "acme/town-square"),
+		bulkUser("bob", "Other", "acme/leads"), bulkPost("acme/town-square", "robert", 1, "a"))
+	c.stops(later, o, "line 1 of the match file", "belongs to another user")
+	wantAll(t, c.importsBulk(later, Options{}), "robert continues bob")
+	c.stops(later, o, "belongs to another user")
+}
+
+// An address at localhost marks a bot only in the releases that don't export bots separately.
+func TestMattermostUserAtLocalhost(t *testing.T) {
+	lines := acmeAt(1, bulkLine("user", `"username":"root","email":"root@localhost","teams":[{"name":"acme"}]`),
+		bulkLine("bot", `"username":"ci"`))
+	wantAll(t, newCluster(t).importsBulk(lines, Options{}), "root: member", "ci: bot")
+}
+
+// A guest, or a user who loses access to a team, is in none of its other rooms after a later export.
+func TestMattermostLosesAccess(t *testing.T) {
+	const square = "acme/town-square"
 	c := newCluster(t)
-	c.importsBulk(bulkAt(1, lines...), Options{})
-	c.stops(append(bulkAt(2, lines...), bulkUser("cy", "Cy", "other/dev")), Options{}, "cy would be able to read #general")
+	team := func(second int, more ...string) bulk {
+		return append(bulkAt(second, bulkTeam("acme", false), bulkChannel(square, "O"), bulkChannel("acme/dev", "O"),
+			bulkUser("bob", "Bob", square, "acme/dev"), bulkPost(square, "bob", 1, "a")), more...)
+	}
+	c.importsBulk(team(1, bulkUser("cy", "Cy", square, "acme/dev")), Options{})
+	got := c.importsBulk(team(2, bulkUser("cy", "Cy", "other/dev"), bulkUser("di", "Di", "other/dev"),
+		bulkLine("user", `"username":"ed","roles":"system_guest","teams":[{"name":"acme","channels":[{"name":"dev"}]}]`)), Options{})
+	wantAll(t, got, "#general-mattermost [bob], private", "#dev [bob ed], private")
+}
 
-	counted := bulkLine("user", `"username":"cy","teams":[{"name":"acme","channels":[{"name":"dev","msg_count_root":2}]}]`)
-	newCluster(t).stops(append(bulkAt(1, lines...), counted), Options{}, "may be truncated")
+// #general can't become private, so it gets no posts from a channel that has.
+func TestMattermostGeneralBecomesPrivate(t *testing.T) {
+	const square = "acme/town-square"
+	export := func(second int, kind string, more ...string) bulk {
+		return append(bulkAt(second, bulkTeam("acme", true), bulkChannel(square, kind), bulkUser("bob", "Bob", square),
+			bulkPost(square, "bob", 1, "old")), more...)
+	}
+	c := newCluster(t)
+	c.importsBulk(export(1, "O"), Options{})
+	secret := bulkPost(square, "bob", 1500, "secret", `"replies":[{"user":"bob","create_at":1501,"message":"reply"}]`)
+	for second, kind := range []string{"P", "P", "O"} {
+		got := c.importsBulk(export(2+second, kind, secret), Options{})
+		wantAll(t, got, "Nothing in this export would be lost",
+			"#general-mattermost [bob], private\n  1 bob at 1: \"old\"\n  2 bob at 1500: \"secret\", replies: 1")
+		if strings.Count(got, "secret") != 1 {
+			t.Error(got)
+		}
+	}
 }
 
 // A name that has passed to another channel or user never continues the old room or account.
@@ -225,7 +311,7 @@ func TestMattermostReusedNames(t *testing.T) {
 		later := bulkAt(4, acme[0], acme[1], acme[2], bulkUser("ada", "Ada", "acme/town-square"),
 			bulkUser("bob", "Bob", "acme/leads"), bulkPost("ada,bob", "ada", 1001, "private"))
 		c := first(t)
-		c.stops(later, Options{}, "acme/leads may not be the acme/leads of this export")
+		c.stops(later, Options{}, "acme/leads has none of its earlier posts", "--same acme/leads")
 		wantAll(t, c.importsBulk(later, Options{Removed: []string{"acme/leads"}}), "#leads [ada]", "#leads-mattermost [bob]")
 	})
 	t.Run("channel takes the name of one with a post in the same millisecond", func(t *testing.T) {
@@ -236,7 +322,7 @@ func TestMattermostReusedNames(t *testing.T) {
 	t.Run("user is replaced, with the same address", func(t *testing.T) {
 		later := acmeAt(4, bulkPost("ada,bob", "ada", 3000, "hello"))
 		c := first(t)
-		c.stops(later, Options{}, "ada may not be the ada of this export")
+		c.stops(later, Options{}, "ada has none of its earlier posts")
 		o := Options{Removed: []string{"ada"}, Renamed: []Rename{{"acme/leads", "acme/leads"}}}
 		for range 2 {
 			wantAll(t, c.importsBulk(later, o), "ada: member, Ada, suspended", "ada-2: member, Ada\n",
@@ -250,7 +336,7 @@ func TestMattermostReusedNames(t *testing.T) {
 		}
 		c := first(t)
 		wantAll(t, c.importsBulk(later(4, "Ada"), Options{}), "zoe continues ada", `"zoe" keeps the account name ada`, "Messages:0")
-		c.stops(later(5, "Zoe"), Options{}, "a different email address")
+		c.stops(later(5, "Zoe"), Options{}, "a new email address", "add --same zoe")
 		wantAll(t, c.importsBulk(later(5, "Zoe"), Options{Renamed: []Rename{{"zoe", "zoe"}}}), "Messages:0")
 	})
 }

@@ -21,7 +21,7 @@ import (
 // administrators can backdate a post, so those dates show where the user or channel is in the next export. An account
 // or room is continued if the email address or name agrees with the dates. Otherwise the import stops and asks.
 
-// Rename says that a user or channel of this export had another name in the earlier import.
+// Rename says that a user or channel of this export continues one of the earlier import. The names can be equal.
 type Rename struct{ New, Old string }
 
 // identity is a user or channel of this export.
@@ -247,7 +247,7 @@ func (d *identifier) applyAnswers(o Options) error {
 	for _, r := range o.Renamed {
 		i := d.byName[r.New]
 		if i == nil {
-			return newImportError(hint, "--renamed: this export has no user or channel named %q", r.New)
+			return newImportError(hint, "this export has no user or channel named %q", r.New)
 		}
 		bearers := slices.DeleteFunc(slices.Clone(d.earlier), func(e *earlierIdentity) bool {
 			return e.Name != r.Old || e.current != nil || e.isChannel() != i.isChannel()
@@ -256,7 +256,7 @@ func (d *identifier) applyAnswers(o Options) error {
 		case i.earlier != nil:
 			continue
 		case len(bearers) == 0:
-			return newImportError(hint, "--renamed: the earlier import has no %q that could have become %s", r.Old, r.New)
+			return newImportError(hint, "the earlier import has no %q that could have become %s", r.Old, r.New)
 		}
 		e := slices.MaxFunc(bearers, func(a, b *earlierIdentity) int { return cmp.Compare(a.sharedWith(i), b.sharedWith(i)) })
 		e.continueAs(i)
@@ -264,8 +264,8 @@ func (d *identifier) applyAnswers(o Options) error {
 	}
 	for _, e := range answered {
 		if best := e.bestMatch(); best != nil && e.sharedWith(e.current) == 0 {
-			return newImportError(fmt.Sprintf("pass --renamed %s=%s or --removed %[2]s instead", best.Name, e.Name),
-				"--renamed: the posts of %s belong to %s in this export, not to %s", e.Name, best.Name, e.current.Name)
+			return newImportError(fmt.Sprintf("pass %s or --removed %s instead", e.flagFor(best), e.Name),
+				"the posts of %s belong to %s in this export, not to %s", e.Name, best.Name, e.current.Name)
 		}
 	}
 	for _, name := range o.Removed {
@@ -292,18 +292,12 @@ func (d *identifier) askAboutRest() error {
 		mustBeListed := lives && !account.Suspended && !d.isOlderExport && !d.converted.Partial
 		question := ""
 		switch {
-		case best != nil && best.Name == e.Name:
-			question = "has some of its earlier posts, but also some that belonged to another name"
-			if best.Email != e.Email {
-				question = "has its earlier posts, but a different email address"
-			}
-			likely = append(likely, fmt.Sprintf("--renamed %s=%[1]s", e.Name))
 		case best != nil:
-			question = "seems to have become " + best.Name + ", which has its posts"
-			likely = append(likely, fmt.Sprintf("--renamed %s=%s", best.Name, e.Name))
+			question = e.describeChange(best)
+			likely = append(likely, e.flagFor(best))
 		case namesake != nil && namesake.earlier == nil:
-			question = fmt.Sprintf("may not be the %s of this export, because they have no posts in common. If it is, pass --renamed %[1]s=%s. Otherwise pass --removed %[2]s",
-				namesake.Name, e.Name)
+			question = fmt.Sprintf("may have been replaced: in this export, %s has none of its earlier posts. If they are the same, pass %s. Otherwise pass --removed %s",
+				namesake.Name, e.flagFor(namesake), e.Name)
 		case mustBeListed:
 			question = fmt.Sprintf("is missing. Pass --renamed NEW=%s, or --removed %[1]s to suspend the account", e.Name)
 		case e.isChannel() && !d.isOlderExport && !d.converted.Partial:
@@ -319,7 +313,7 @@ func (d *identifier) askAboutRest() error {
 	}
 	slices.Sort(questions)
 	slices.Sort(likely)
-	hint := "answer with --renamed NEW=OLD or --removed OLD"
+	hint := "run the command again with one of those flags for each line"
 	if len(likely) > 0 {
 		hint = "if that is right, add " + strings.Join(likely, " ")
 	} else if !slices.ContainsFunc(d.all, func(i *identity) bool { return i.earlier != nil }) {
@@ -327,6 +321,25 @@ func (d *identifier) askAboutRest() error {
 	}
 	return newImportError(hint, "users or channels have changed since the earlier import, and the export has no IDs to confirm how. Nothing was changed.\n  %s",
 		strings.Join(questions, "\n  "))
+}
+
+// describeChange says why e can't be continued as i, which has its posts, without asking.
+func (e *earlierIdentity) describeChange(i *identity) string {
+	switch {
+	case i.Name != e.Name:
+		return "seems to have become " + i.Name + ", which has its posts"
+	case i.Email != e.Email:
+		return "seems to be the same user with a new email address"
+	}
+	return "has some of its earlier posts, but also some that belonged to another name"
+}
+
+// flagFor returns the flag that continues e as i.
+func (e *earlierIdentity) flagFor(i *identity) string {
+	if i.Name == e.Name {
+		return "--same " + e.Name
+	}
+	return "--renamed " + i.Name + "=" + e.Name
 }
 
 // assignIDs sets the stable IDs, and prepares the notes for the next import.

@@ -129,6 +129,8 @@ func (p *plan) addIncrementalTargets(c *exportedConversation) error {
 	if len(all) > 1 {
 		distributeEntries(all)
 	}
+	main = p.replaceGeneral(main)
+	all[0] = main
 	for suffix := "+matched"; p.includesReplacedAccount(main); suffix += "+" {
 		next := p.newTarget(c, suffix)
 		next.entries = slices.Clone(main.entries)

@@ -69,7 +69,7 @@ type target struct {
 	note     roomNote
 	restored restoreNote
 	hasNote  bool           // note was read from the cluster
-	replaces []*target      // see includesReplacedAccount
+	replaces []*target      // see includesReplacedAccount and replaceGeneral
 	withheld map[int64]bool // by ts; see findWithheld
 
 	// joinsLast lists the new members who must not read the messages that this run adds (see planLateMembers), and
@@ -259,6 +259,9 @@ func (p *plan) applyMatch(m Match, living map[string]chat.Account) error {
 		return err
 	case who == nil || account.UID == 0:
 		return p.people.unmatchedError(m, func(name string) bool { return living[chat.Key(name)].UID != 0 })
+	case who.uid != account.UID && p.isMatchedBefore(account.UID):
+		return m.lineError("remove the line. Parley remembers the matches of earlier imports",
+			"the account %s belongs to another user of the earlier import, not to the %q of this export", account.Name, m.Slack)
 	case who.mayRematch && !who.matchedExisting && who.uid != account.UID:
 		who.formerUID = who.uid
 		who.formerName = who.name

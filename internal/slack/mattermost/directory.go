@@ -25,6 +25,7 @@ type directory struct {
 	teams         map[name]*team
 	conversations map[string]*conversation // by ID
 	permissions   map[string][]string      // by role, or by "scheme NAME" for the members of a team with that scheme
+	hasBotLines   bool                     // before release 10.3, bots are exported as users
 }
 
 type account struct {
@@ -39,13 +40,15 @@ type conversation struct {
 	id              string
 	isDefined       bool // a line defines the channel
 	members, admins []name
+	threads         int           // those in the export that Mattermost counts as messages
 	threadsSeen     int           // the highest count of a member
 	ranks           map[int64]int // the number of posts so far in each millisecond
 	records         records
 }
 
 func newDirectory() directory {
-	return directory{map[name]*account{}, map[name]*team{}, map[string]*conversation{}, map[string][]string{}}
+	return directory{users: map[name]*account{}, teams: map[name]*team{}, conversations: map[string]*conversation{},
+		permissions: map[string][]string{}}
 }
 
 var errNoName = errors.New("a name is missing")
@@ -98,8 +101,8 @@ func (c *converter) addUser(u *user, isBot bool) error {
 		return fmt.Errorf("two users are named %s", u.Name)
 	}
 	a.Deactivated = a.Deactivated || u.Deactivated
-	a.isBot = isBot || u.Email == string(u.Name)+"@localhost" // before release 10.3, bots are exported as users
-	isRemote := strings.Contains(string(u.Name), ":")         // from another server, in a shared channel
+	a.isBot = isBot
+	isRemote := strings.Contains(string(u.Name), ":") // from another server, in a shared channel
 	a.isGuest = a.isGuest || isRemote || hasRole(u.Roles, "system_guest")
 	for _, t := range u.Teams {
 		// A filtered export invents memberships for the authors who have left. Those have no notification settings.
@@ -171,10 +174,13 @@ type object = map[string]any
 // writeLists converts the users and conversations.
 func (c *converter) writeLists() {
 	users, everyone := c.convertUsers()
-	sizes := map[name]int{}
+	members := map[name]map[string]bool{} // by team
 	for _, a := range everyone {
-		for _, t := range slices.Compact(slices.Sorted(slices.Values(a.teams))) {
-			sizes[t]++
+		for _, t := range a.teams {
+			if members[t] == nil {
+				members[t] = map[string]bool{}
+			}
+			members[t][string(a.Name)] = true
 		}
 	}
 	list := slices.DeleteFunc(slices.Collect(maps.Values(c.conversations)), func(in *conversation) bool {
@@ -182,7 +188,7 @@ func (c *converter) writeLists() {
 	})
 	// The importer gives a contested name to the first channel, so sort the largest team and its Town Square first.
 	slices.SortFunc(list, func(a, b *conversation) int {
-		return cmp.Or(cmp.Compare(sizes[b.Team], sizes[a.Team]), cmp.Compare(a.Team, b.Team),
+		return cmp.Or(cmp.Compare(len(members[b.Team]), len(members[a.Team])), cmp.Compare(a.Team, b.Team),
 			cmp.Compare(a.sortKey(), b.sortKey()))
 	})
 	var mainTeam name
@@ -193,7 +199,7 @@ func (c *converter) writeLists() {
 		record := object{"id": in.id, "members": in.members, "is_im": len(in.members) <= 2, "is_mpim": true}
 		if in.Team != "" {
 			if _, isDecided := isPublic[in.Team]; !isDecided {
-				isPublic[in.Team] = c.decideAccess(in.Team, len(everyone)-sizes[in.Team])
+				isPublic[in.Team] = c.decideAccess(in.Team, members[in.Team], len(everyone))
 			}
 			mainTeam = cmp.Or(mainTeam, in.Team)
 			record = c.convertChannel(in, in.Team == mainTeam, isPublic[in.Team] && in.Type == "O")
@@ -219,6 +225,10 @@ func (in *conversation) sortKey() string {
 func (c *converter) convertUsers() (records []object, members []*account) {
 	for _, n := range slices.Sorted(maps.Keys(c.users)) {
 		a := c.users[n]
+		if !c.hasBotLines && a.Email == string(n)+"@localhost" {
+			a.isBot = true
+			c.adapt("%s has an address at localhost, and is treated as a bot", n)
+		}
 		switch {
 		case a.isBot:
 			a.Email = ""
@@ -239,9 +249,9 @@ func (c *converter) convertUsers() (records []object, members []*account) {
 	return records, members
 }
 
-// decideAccess reports whether a team's public channels become public rooms. outsiders is the number of Parley's members
-// who aren't in the team.
-func (c *converter) decideAccess(n name, outsiders int) (isPublic bool) {
+// decideAccess reports whether a team's public channels become public rooms. everyone is the number of users who become
+// members in Parley. The importer asks before someone outside the team gets access.
+func (c *converter) decideAccess(n name, members map[string]bool, everyone int) (isPublic bool) {
 	t := cmp.Or(c.teams[n], &team{})
 	role := "team_user"
 	if t.Scheme != "" {
@@ -249,17 +259,17 @@ func (c *converter) decideAccess(n name, outsiders int) (isPublic bool) {
 	}
 	isOpen := t.OpenInvite && c.allows("system_user", "join_public_teams")
 	switch {
+	case slices.Contains(c.PrivateTeams, string(n)):
+		c.adapt("the public channels of the team %s become private rooms, as requested", n)
 	case !c.allows(role, "join_public_channels"):
 		c.adapt("the members of the team %s may not join its public channels, so those become private rooms", n)
-		return false
-	case !isOpen && (outsiders > 0 || c.out.Partial):
+	case !isOpen && (len(members) < everyone || c.out.Partial):
 		c.adapt("the team %s is invite-only and may not include everyone, so its public channels become private rooms", n)
-		return false
-	case outsiders > 0:
-		c.adapt("the team %s is open, so everyone can read its public channels. The export doesn't say whether it admits only certain email domains or groups", n)
+	default:
+		c.out.PublicTeams = append(c.out.PublicTeams, archive.Team{Name: string(n), IsOpen: isOpen, Members: members})
+		return true
 	}
-	c.out.InviteOnly = c.out.InviteOnly || !isOpen
-	return true
+	return false
 }
 
 func (c *converter) convertChannel(in *conversation, isInMainTeam, isPublic bool) object {

@@ -23,6 +23,7 @@ type Export struct {
 	lines   *archive.File
 	files   map[string]*archive.File // the other files, by their cleaned path relative to the folder of lines
 	isBare  bool                     // files may belong to something else, so the unused ones aren't reported
+	isZip   bool
 	closers []io.Closer
 }
 
@@ -102,6 +103,7 @@ func (x *Export) readFile(name string, r io.ReaderAt, size int64) error {
 		x.isBare = true
 		return nil
 	}
+	x.isZip = true
 	files, err := archive.ListZip(r, size, isJunk)
 	if err != nil {
 		return err

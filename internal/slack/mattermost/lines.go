@@ -22,11 +22,7 @@ type line struct {
 		Version    string `json:"version"`
 		Created    string `json:"created"`
 		Additional archive.Object[struct {
-			Teams    archive.String          `json:"team_name"` // the filters of the export
-			Channels archive.String          `json:"channel_name"`
-			Counts   archive.Object[struct { // written by mmetl
-				Posts archive.String `json:"posts"`
-			}] `json:"counts"`
+			Teams archive.String `json:"team_name"` // set in any filtered export
 		}] `json:"additional"`
 	} `json:"info"`
 	Role   role `json:"role"`

@@ -26,6 +26,7 @@ import (
 // converter holds the state of one call to Convert.
 type converter struct {
 	*Export
+	Options
 	directory
 	out    archive.Converted
 	spool  spool
@@ -34,10 +35,16 @@ type converter struct {
 	record []byte // reused by addPost
 }
 
+// Options holds what the operator knows and the export doesn't say.
+type Options struct {
+	PrivateTeams []string // teams whose public channels become private rooms
+	NotTruncated bool     // the export is complete, even if it has fewer posts than it counts
+}
+
 // Convert validates and converts the export. The result reads from scratch, which must be empty, and from the export.
 // Problems with the export are returned as *archive.Error.
-func (x *Export) Convert(ctx context.Context, scratch Scratch) (*archive.Archive, error) {
-	c := &converter{Export: x, directory: newDirectory(), spool: spool{file: scratch, name: x.lines.Name}}
+func (x *Export) Convert(ctx context.Context, scratch Scratch, o Options) (*archive.Archive, error) {
+	c := &converter{Export: x, Options: o, directory: newDirectory(), spool: spool{file: scratch, name: x.lines.Name}}
 	c.out = archive.Converted{Product: "Mattermost", Uploads: map[string]*archive.File{}}
 	c.counts = counts{unknownLines: map[string]int{}, pluginPosts: map[string]int{}, usedFiles: map[*archive.File]bool{}}
 	shown := progress.From(ctx)
@@ -57,11 +64,18 @@ func (x *Export) Convert(ctx context.Context, scratch Scratch) (*archive.Archive
 	case len(c.users) == 0:
 		return nil, newError(exportAgainHint, "%q lists no users, so it is truncated or not a whole export", x.lines.Name)
 	}
-	if c.spool.flush(); c.spool.err != nil {
-		return nil, c.spool.err
+	for _, team := range o.PrivateTeams {
+		if c.teams[name(team)] == nil {
+			return nil, newError("pass --private-team the name from the team's URL, not its display name",
+				"it has no team named %q", team)
+		}
 	}
+	c.spool.flush()
 	c.writeLists()
 	c.describeOmissions()
+	if err := cmp.Or(c.spool.err, c.checkCompleteness()); err != nil {
+		return nil, err
+	}
 	return archive.FromConverted(new(c.out)), nil // a copy, so that the converter can be collected
 }
 
@@ -96,6 +110,7 @@ func (c *converter) addLine(text []byte) error {
 	case "user":
 		return c.addUser(cmp.Or(l.User, &user{}), false)
 	case "bot":
+		c.hasBotLines = true
 		return c.addUser(cmp.Or(l.Bot, &user{}), true)
 	case "direct_channel":
 		c.addDirectChannel(&l.DirectChannel)
@@ -120,8 +135,7 @@ func (c *converter) setHeader(l *line) error {
 			"the export has format version %.20q, and only version 1 can be read", l.Version)
 	}
 	c.header = l
-	scope := l.Info.Additional.Is
-	c.out.Partial = scope.Teams != "" || scope.Channels != ""
+	c.out.Partial = l.Info.Additional.Is.Teams != ""
 	// mmetl records when it converted the data, which may be much older.
 	if created, err := time.Parse(time.RFC3339, l.Info.Created); err == nil && l.Info.Generator != "mmetl" {
 		c.out.Created = created.UnixNano()

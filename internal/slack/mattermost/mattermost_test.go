@@ -39,7 +39,7 @@ func summarize(x *Export, err error) (string, error) {
 		return "", err
 	}
 	defer x.Close()
-	a, err := x.Convert(context.Background(), new(memoryFile))
+	a, err := x.Convert(context.Background(), new(memoryFile), Options{})
 	if err != nil {
 		return "", err
 	}
@@ -141,6 +141,38 @@ func TestRejectedInput(t *testing.T) {
 	}
 }
 
+// An export that is cut at the end of a line is rejected if its counts show it, but deleted posts are no such sign.
+func TestCutAtEndOfLine(t *testing.T) {
+	const (
+		start = `{"type":"version","version":1,"info":{"generator":"mattermost-server"}}
+{"type":"user","user":{"username":"ada","teams":[{"name":"acme","channels":[{"name":"dev","msg_count_root":3}]}]}}
+`
+		post   = `{"type":"post","post":{"team":"acme","channel":"dev","user":"ada","message":"a","create_at":1}}` + "\n"
+		dm     = `{"type":"direct_channel","direct_channel":{"participants":[{"username":"ada","msg_count_root":3}]}}` + "\n"
+		dmPost = `{"type":"direct_post","direct_post":{"channel_members":["ada"],"user":"ada","create_at":1}}` + "\n"
+	)
+	withoutDMs := start + post + post + post
+	afterDeletions := start + post + dm + dmPost + dmPost
+	for _, data := range []string{start, start + post + post, withoutDMs, withoutDMs + dm, withoutDMs + dm + dmPost,
+		withoutDMs + strings.Replace(dm, ":3", ":0", 1),
+		zipOf(t, "import.jsonl", start+post+post), zipOf(t, "import.jsonl", afterDeletions, "data/a/b.txt", "x")} {
+		wantError(t, data, "seems to be truncated")
+	}
+	for _, data := range []string{afterDeletions, zipOf(t, "import.jsonl", withoutDMs)} {
+		if _, err := summarizeFile(data); err != nil {
+			t.Error(err)
+		}
+	}
+	x, _ := FromFile(strings.NewReader(start), int64(len(start)))
+	a, err := x.Convert(t.Context(), new(memoryFile), Options{NotTruncated: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(a.Converted.Omitted, "\n"); !strings.Contains(got, "3 top-level posts in channels, including deleted ones, but contains 0") {
+		t.Errorf("the report doesn't mention the missing posts:\n%s", got)
+	}
+}
+
 // Input that would exhaust memory or the disk is rejected.
 func TestHugeInput(t *testing.T) {
 	tier.Slow(t)
@@ -182,7 +214,7 @@ func (*fullDisk) Write([]byte) (int, error) { return 0, fs.ErrPermission }
 // Posts aren't dropped silently if the scratch file can't be written.
 func TestScratchFailure(t *testing.T) {
 	x, _ := FromFile(strings.NewReader(sample), int64(len(sample)))
-	if _, err := x.Convert(t.Context(), new(fullDisk)); !errors.Is(err, fs.ErrPermission) {
+	if _, err := x.Convert(t.Context(), new(fullDisk), Options{}); !errors.Is(err, fs.ErrPermission) {
 		t.Errorf("got %v", err)
 	}
 }

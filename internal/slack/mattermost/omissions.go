@@ -17,10 +17,7 @@ import (
 
 // counts is what the converter has seen so far.
 type counts struct {
-	posts, threads int
-	countedThreads int // the threads that Mattermost counts as messages
-	hasDirectPosts bool
-
+	posts, unusedFiles         int
 	garbledLines, earlyReplies int
 	unknownLines, pluginPosts  map[string]int // by type
 	missingEmoji               []string
@@ -32,14 +29,6 @@ var (
 	omitsPins        = regexp.MustCompile(`^(\d|10\.[01])\.`)
 )
 
-func (n *counts) addThread(t *thread) {
-	n.posts += 1 + len(t.Replies)
-	n.threads++
-	if t.Root.Type == "" || !membershipNotice.MatchString(t.Root.Type) {
-		n.countedThreads++
-	}
-}
-
 func (c *converter) adapt(format string, args ...any) {
 	c.out.Adapted = append(c.out.Adapted, fmt.Sprintf(format, args...))
 }
@@ -50,7 +39,7 @@ func (c *converter) omit(format string, args ...any) {
 
 func (c *converter) describeOmissions() {
 	c.omit("Mattermost never exports deleted posts, earlier versions of edited posts, reactions to top-level posts in DMs, archived teams, or posts and DMs of permanently deleted users")
-	c.omit("Mattermost never exports time zones, bots' memberships, user groups, webhooks, slash commands, bookmarks, drafts, scheduled posts, playbooks or boards")
+	c.omit("Mattermost never exports time zones, bots' memberships, user groups, webhooks, slash commands, bookmarks, channel banners, drafts, scheduled posts, message priorities, acknowledgements, custom profile fields, playbooks or boards")
 	hasArchived := slices.ContainsFunc(slices.Collect(maps.Values(c.conversations)), func(in *conversation) bool {
 		return bool(in.Archived)
 	})
@@ -63,7 +52,7 @@ func (c *converter) describeOmissions() {
 	if info := c.header.Info; info.Generator == serverGenerator && omitsPins.MatchString(info.Version) {
 		c.omit("Mattermost exports pins only from release 10.2")
 	}
-	c.omit("Parley doesn't import profile pictures, passwords, SSO links, roles, preferences, statuses, nicknames, saved posts, followed threads, DM headers, or the display names of teams and channels")
+	c.omit("Parley doesn't import profile pictures, passwords, SSO links, roles, preferences, statuses, nicknames, saved posts, followed threads, unread counts, DM headers, bots' owners, the descriptions of teams and bots, or the display names of teams and channels")
 	c.omit("links to posts and to uploaded images still point to Mattermost, because posts have no IDs in the export")
 	for _, kind := range slices.Sorted(maps.Keys(c.counts.pluginPosts)) {
 		c.omit("%s of the type %.80q: only ordinary text and files are imported, and nothing that was set to burn on read",
@@ -76,7 +65,6 @@ func (c *converter) describeOmissions() {
 		c.adapt("%q is not UTF-8: some characters become \uFFFD in %s", c.lines.Name, english.Plural(n, "line", ""))
 	}
 	c.describeLosses()
-	c.checkCompleteness()
 }
 
 // describeLosses reports the content of the export that can't be imported.
@@ -99,33 +87,57 @@ func (c *converter) describeLosses() {
 	for _, a := range c.users {
 		c.counts.usedFiles[c.find(a.Picture)] = true
 	}
-	unused := 0
 	for _, name := range slices.Sorted(maps.Keys(c.files)) {
 		// The top level has only logs, such as warnings.txt, which lists the files that the importer will report as missing.
 		isContent := strings.Contains(name, "/") && !junkfiles.Is(name) && !c.isBare
 		if isContent && !c.counts.usedFiles[c.files[name]] {
-			unused++
+			c.counts.unusedFiles++
 			c.omit("the file %q, which no imported post refers to", name)
 		}
 	}
-	lose(unused, "file of no message", "files of no message")
+	lose(c.counts.unusedFiles, "file of no message", "files of no message")
 }
 
 const serverGenerator = "mattermost-server"
 
-// checkCompleteness looks for signs that the JSONL was cut at the end of a line, because the format has no end marker.
-// Mattermost writes DMs last, and its counts include deleted posts, so they matter only if the DMs are missing.
-func (c *converter) checkCompleteness() {
-	expected := int(c.header.Info.Additional.Is.Counts.Is.Posts.Number())
-	found := c.counts.threads
-	if c.header.Info.Generator == serverGenerator && !c.counts.hasDirectPosts && !c.out.Partial {
-		found = c.counts.countedThreads
-		for _, in := range c.conversations {
+// checkCompleteness looks for signs that the JSONL was cut at the end of a line. The format has no end marker, and a
+// failed export job can leave a valid zip. Mattermost writes DMs after channels, so only the last of those sections can
+// be incomplete. Its counts include deleted posts, so a small deficit proves nothing if the DMs have started.
+func (c *converter) checkCompleteness() error {
+	if c.header.Info.Generator != serverGenerator {
+		return nil
+	}
+	all := slices.Collect(maps.Values(c.conversations))
+	hasDMs := slices.ContainsFunc(all, func(in *conversation) bool { return in.Team == "" })
+	var found, expected int
+	for _, in := range all {
+		if !hasDMs || in.Team == "" {
+			found += in.threads
 			expected += in.threadsSeen
 		}
 	}
-	if found < expected {
-		c.out.Warning = fmt.Sprintf("The export may be truncated: it has %s, but its own counts add up to %d",
-			english.Plural(found, "top-level post", ""), expected)
+	section := "channels"
+	if hasDMs {
+		section = "DMs"
 	}
+	sign := fmt.Sprintf("counts %s in %s, including deleted ones, but contains %d",
+		english.Plural(expected, "top-level post", ""), section, found)
+	lacksDMs := (!hasDMs || found == 0) && !c.out.Partial
+	hasCounts := slices.ContainsFunc(all, func(in *conversation) bool { return in.threadsSeen > 0 })
+	isTruncated := c.counts.unusedFiles > 0
+	switch {
+	case found < expected:
+		isTruncated = isTruncated || lacksDMs || 2*found < expected
+	case lacksDMs && hasCounts:
+		sign = "ends without any DMs"
+		isTruncated = isTruncated || !c.isZip
+	default:
+		return nil
+	}
+	if isTruncated && !c.NotTruncated {
+		return newError(exportAgainHint+". If you are sure that it is complete, pass --not-truncated",
+			"%q seems to be truncated: it %s", c.lines.Name, sign)
+	}
+	c.omit("the export %s, so it might be truncated", sign)
+	return nil
 }

@@ -30,7 +30,6 @@ func (c *converter) addThread(l *line) error {
 	case l.Type == "direct_post" && l.DirectPost != nil:
 		t = l.DirectPost
 		in = c.direct(t.Members)
-		c.counts.hasDirectPosts = true
 	case l.Type == "direct_post" || l.Post == nil:
 		return errors.New("it has no post")
 	case l.Post.Team == "" || l.Post.Channel == "":
@@ -40,7 +39,10 @@ func (c *converter) addThread(l *line) error {
 		t = l.Post
 		in = c.channel(t.Team, t.Channel)
 	}
-	c.counts.addThread(t)
+	c.counts.posts += 1 + len(t.Replies)
+	if t.Root.Type == "" || !membershipNotice.MatchString(t.Root.Type) {
+		in.threads++
+	}
 	if err := c.lines.CheckRecordCount(c.counts.posts); err != nil {
 		return err
 	}

@@ -326,7 +326,7 @@ var rooms = []room{
 	{name: "internal/slack/archive", ours: "internal/text/textfile internal/sys/junkfiles realnet/slack",
 		modules: "github.com/dustin/go-humanize github.com/klauspost/compress golang.org/x/text"},
 	{name: "internal/slack/importer", ours: "internal/text/accountname internal/text/textfile internal/slack/archive " +
-		"internal/slack/exporter core/chat core/replica internal/text/emojiname realnet/operator realnet/emoji " +
+		"internal/text/textformat internal/slack/exporter core/chat core/replica internal/text/emojiname realnet/operator realnet/emoji " +
 		"realnet/progress realnet/slack realnet/wire", modules: "github.com/dustin/go-humanize golang.org/x/sync golang.org/x/text", tests: "internal/slack/mattermost internal/testing/slacktest core/row " + goCmp},
 	{name: "internal/slack/mattermost", ours: "internal/slack/archive internal/sys/junkfiles internal/text/markup " +
 		"internal/text/textfile realnet/progress realnet/slack",

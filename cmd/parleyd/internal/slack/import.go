@@ -24,6 +24,7 @@ import (
 	"parley/core/replica"
 	"parley/internal/slack/archive"
 	"parley/internal/slack/importer"
+	"parley/internal/slack/mattermost"
 	"parley/internal/terminal/overview"
 	"parley/realnet"
 	"parley/realnet/operator"
@@ -33,7 +34,8 @@ import (
 
 type importFlags struct {
 	product                           string // "Slack" or "Mattermost"
-	renamed, removed                  []string
+	renamed, same, removed            []string
+	conversion                        mattermost.Options
 	absent                            string
 	io                                cli.Stdio
 	data, match, scratch              string
@@ -190,7 +192,7 @@ func (f *importFlags) run(ctx context.Context, path string) error {
 	if err := f.checkEmailInvites(ctx, site); err != nil {
 		return err
 	}
-	export, err := source.read(ctx)
+	export, err := source.read(ctx, f.conversion)
 	if err != nil {
 		return exportReadError(ctx, path, err)
 	}

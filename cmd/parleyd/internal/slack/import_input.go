@@ -110,7 +110,7 @@ func (f *importFlags) openStream(ctx context.Context, path string, s *exportSour
 }
 
 // read validates and indexes the export.
-func (s *exportSource) read(ctx context.Context) (*importer.Export, error) {
+func (s *exportSource) read(ctx context.Context, o mattermost.Options) (*importer.Export, error) {
 	if s.mattermost == nil {
 		return importer.Read(ctx, s.slack)
 	}
@@ -119,7 +119,7 @@ func (s *exportSource) read(ctx context.Context) (*importer.Export, error) {
 		return nil, err
 	}
 	s.closers = append(s.closers, scratch)
-	converted, err := s.mattermost.Convert(ctx, scratch)
+	converted, err := s.mattermost.Convert(ctx, scratch, o)
 	if err != nil {
 		return nil, err
 	}
