@@ -55,6 +55,7 @@ func TestBadPlansAreRefused(t *testing.T) {
 		{`"faults": [`, `"faults": [{"id":1,"at":"1s","kind":"crash"},`, "want somebody"},
 		{`"faults": [`, `"faults": [{"id":1,"at":"1s","kind":"client-crash","on":"n1"},`, "want a client"},
 		{`"faults": [`, `"faults": [{"id":1,"kind":"old-release","arg":200},`, "feature level 200"},
+		{`"faults": [`, `"faults": [{"id":1,"after":"1s","kind":"power-cut"},`, `"after" without "when"`},
 		{"{", "[", "read a plan"},
 	} {
 		bad := strings.Replace(good, c.from, c.to, 1)

@@ -94,6 +94,9 @@ func (c Catalog) checkFault(p *Plan, f Fault) error {
 			return fmt.Errorf("%s waits for %q for the %dth time", f.Kind, f.When, f.Nth)
 		}
 	}
+	if f.After != 0 && f.When == "" {
+		return fmt.Errorf("%s has \"after\" without \"when\": use \"at\" to set its time", f.Kind)
+	}
 	if (f.Kind == AddServer || f.Kind == ReplaceServer) && p.Spares == 0 {
 		return fmt.Errorf("%s needs a machine that may join: give the plan \"spares\"", f.Kind)
 	}
