@@ -279,7 +279,8 @@ func (s *scheduler) addUsage(u *Usages, l *Limits, sizes chat.Sizes) {
 	var weight, run, longestRun int
 	for i := 1; i < len(s.inFlight); i++ {
 		weight += s.inFlight[i-1].weight
-		if run++; s.inFlight[i].account != s.inFlight[i-1].account {
+		run++
+		if s.inFlight[i].account != s.inFlight[i-1].account {
 			run = 0
 		}
 		longestRun = max(longestRun, run)

@@ -22,7 +22,7 @@ func (s *swarm) followUp(round []Request) {
 	case 1: // the server replays the state from its log
 		c.cluster.Restart(c.randIntn(12))
 	default:
-		s.sim.Await(50*time.Millisecond, func() bool { return false }) // long enough to save the rows
+		s.sim.Await(50*time.Millisecond, func() bool { return false }) // the swarm's plan saves rows after 20 ms
 		c.cluster.Restart(c.randIntn(12))
 	}
 	for _, name := range c.names {

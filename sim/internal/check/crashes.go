@@ -10,7 +10,8 @@ import (
 // the run fails under the checker's name.
 
 // CrashedChecker returns the checker whose code a panic has passed through, or "" if there is none. stack is as
-// returned by callers.PanicStack.
+// returned by callers.PanicStack. Code that checkers share, such as the ledger, counts as the "accounts" checker unless
+// another checker has called it.
 func CrashedChecker(stack []string) (name string) {
 	for _, frame := range stack {
 		file, _, _ := strings.Cut(frame, ":")
@@ -21,7 +22,7 @@ func CrashedChecker(stack []string) (name string) {
 			if checker := checkerOfFile(base); checker != "" {
 				return checker
 			}
-			name = ofAccounts // unless a caller belongs to a checker, the ledger was applying an entry
+			name = ofAccounts
 		}
 	}
 	return name

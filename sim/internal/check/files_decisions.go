@@ -28,11 +28,11 @@ const (
 	lostInBucket        plan.Mark = "file declared lost, because the bucket lacks it"
 )
 
-// fileReportLifetime is the minimum time for which a leader relies on a peer's report of the files that it has.
-const fileReportLifetime = 3*time.Second - maxClockRegression
+// minFileReportLifetime is the minimum time for which a leader relies on a peer's report of the files that it has.
+const minFileReportLifetime = 3*time.Second - maxClockRegression
 
-// fileReportExpiry is the age at which such a report must no longer count.
-const fileReportExpiry = 3*time.Second + maxClockRegression
+// maxFileReportLifetime is the age at which such a report must no longer count.
+const maxFileReportLifetime = 3*time.Second + maxClockRegression
 
 // fileFacts is what the checker knows about the files of one incarnation of a server.
 type fileFacts struct {
@@ -192,7 +192,7 @@ func (k *Checks) reportersWhere(s *view.Server, holds func(receivedFileReport) b
 					k.w.LocalTime(s)})
 		}
 		r := f.peerReports[o.ID]
-		return r.reportedFileState != nil && k.w.LocalTime(s) < r.at+fileReportExpiry && holds(r)
+		return r.reportedFileState != nil && k.w.LocalTime(s) < r.at+maxFileReportLifetime && holds(r)
 	})
 }
 
@@ -302,7 +302,7 @@ func (k *Checks) fileObstacles(s *view.Server, voters []raft.ID) []obstacle {
 		}
 		sure := k.reportersWhere(s, func(r receivedFileReport) bool {
 			sameRow := max(f.ChangedAt(), m.Bucket(pos).Since) <= uint64(r.applied) && uint64(r.applied) <= pos
-			return now < r.at+fileReportLifetime && sameRow && slices.Contains(r.believedIntact, f.Key())
+			return now < r.at+minFileReportLifetime && sameRow && slices.Contains(r.believedIntact, f.Key())
 		})
 		if !m.InBucket(f, pos, k.w.Epoch()) && !sure.Decides(&raft.Members{Voters: voters}) {
 			return []obstacle{{reasonFilesMissing, GroupOf(voters...)}}

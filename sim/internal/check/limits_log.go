@@ -34,7 +34,7 @@ type logFacts struct {
 	// overdueSaves counts the saves that have finished while the log was too long and started after overdueAfter.
 	overdueSaves int
 	overdueAfter raft.Index
-	wasLaden     bool // after the previous step, the server was in quarantine and its log was at the limit
+	wasAtLimit   bool // after the previous step, the server was in quarantine and its log was at the limit
 }
 
 func (l *serverLimits) checkLog(step view.Step) {
@@ -64,7 +64,7 @@ func (l *serverLimits) checkLog(step view.Step) {
 		l.checkQuarantinedLog(step.Before)
 		return
 	}
-	f.wasLaden = false
+	f.wasAtLimit = false
 	if _, isSaved := step.In.(replica.Stored); isSaved {
 		l.checkLogIsCompacted()
 	}
@@ -147,12 +147,12 @@ func (l *serverLimits) checkQuarantinedLog(before *raft.Status) {
 	st := &l.s.Status.Raft
 	r := l.s.Machine.Raft()
 	limit := logGrowth * l.cfg.KeepLog
-	if l.log.wasLaden && st.Last.Index > before.Last.Index && st.Last.Term == st.Role.Term {
+	if l.log.wasAtLimit && st.Last.Index > before.Last.Index && st.Last.Term == st.Role.Term {
 		if last, _ := r.Entries(st.Last.Index, 0); len(last) > 0 && last[0].Kind == raft.Command {
 			l.atMost("bytes in its log during a quarantine", r.Bytes(), limit)
 		}
 	}
-	l.log.wasLaden = r.Bytes() >= limit
+	l.log.wasAtLimit = r.Bytes() >= limit
 }
 
 // logBytes returns the size of the entries after+1 to through, as far as the server's log has them.

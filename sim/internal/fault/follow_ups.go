@@ -12,8 +12,8 @@ import (
 )
 
 // A bug in a rare state often does no harm unless a restart, a change of leader or a sign-out happens while that state
-// lasts. Random faults seldom come at the right time, so in half of the plans such an event follows each rare coverage
-// point. Any new point is covered automatically. Package chatfuzz does the same for the final phase.
+// lasts. Random faults seldom come at the right time, so in half of the plans such an event follows the first few rare
+// coverage points. A new point counts as rare. Package chatfuzz does the same for the final phase.
 
 // signOut signs out all devices of the account that has sent the latest committed command.
 const signOut plan.FaultKind = "sign-out"
@@ -48,7 +48,7 @@ func drawFollowUp(p *plan.Plan, r *plan.Roll) plan.Fault {
 	after := []plan.Span{0, plan.Span(r.Between(0, 50*ms)), p.Knobs.Effects + plan.Span(r.Between(0, 300*ms))}[r.UpTo(3)]
 	down := plan.Span(r.Between(ms, 100*ms))
 	switch r.UpTo(4) {
-	case 0:
+	case 0: // skipped unless a server has reached the point
 		return plan.Fault{Kind: plan.CrashWhen, On: plan.ThatOne, After: after, For: down}
 	case 1:
 		return plan.Fault{Kind: plan.CrashWhen, On: plan.TheLeader, After: after, For: down}

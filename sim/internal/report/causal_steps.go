@@ -67,8 +67,8 @@ func (c *Case) Story() []Line {
 	firstActor := tape.FirstNamed(c.Result.Failure.Text)
 	faults, _ := c.relevantFaults(in, matter)
 	aboutState := c.isStateFailure()
-	subjects := subjectsOf(c.Result.Failure.Text)
-	breach := c.lastStepAbout(subjects, crux[len(crux)-1])
+	quoted := failureWordsOf(c.Result.Failure.Text)
+	quotedStep := c.lastStepAbout(quoted, crux[len(crux)-1])
 	type candidate struct {
 		step, score int
 	}
@@ -97,7 +97,7 @@ func (c *Case) Story() []Line {
 		switch {
 		case slices.Contains(crux, i):
 			score += 200
-		case i == breach:
+		case i == quotedStep:
 			score += 300
 		case i == t.Cause(crux[len(crux)-1]) && !t.Dull(i) && !aboutState && !c.isStuck():
 			score += 150
@@ -111,7 +111,7 @@ func (c *Case) Story() []Line {
 	told := map[string]int{}
 	toldFaults := 0
 	for _, a := range all {
-		line := Line{Step: a.step, Text: describeStep(t, a.step, matter, subjects), Here: a.step == crux[len(crux)-1]}
+		line := Line{Step: a.step, Text: describeStep(t, a.step, matter, quoted), Here: a.step == crux[len(crux)-1]}
 		if line.Here && (line.Text == "" || t.Steps[a.step].Name == "heal" || c.isStuck()) {
 			line.Text, _ = c.explainedHeadline()
 		}
@@ -136,42 +136,42 @@ func (c *Case) Story() []Line {
 	return lines
 }
 
-// failureSubjects holds the words of a failure message, which quotes the request, response or job that broke the rule.
-type failureSubjects map[string]bool
+// failureWords holds the words of a failure message, which quotes the request, response or job that broke the rule.
+type failureWords map[string]bool
 
-func subjectsOf(text string) failureSubjects {
-	subjects := failureSubjects{}
+func failureWordsOf(text string) failureWords {
+	quoted := failureWords{}
 	for _, word := range wordsOf(text) {
-		subjects[word] = true
+		quoted[word] = true
 	}
-	return subjects
+	return quoted
 }
 
 func wordsOf(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" ,;:()[]\n", r) })
 }
 
-// include reports whether a recorded event is something that a server did, and that the failure describes in largely
-// the same words.
-func (s failureSubjects) include(f *tape.Fact) bool {
+// describes reports whether a recorded event is a response, a push or a note that the failure quotes. At least three of
+// the event's words, and two thirds of them, must occur in the failure.
+func (q failureWords) describes(f *tape.Fact) bool {
 	if f.Kind != tape.FactReply && f.Kind != tape.FactPush && f.Kind != tape.FactNote {
 		return false
 	}
 	words := wordsOf(f.Text)
 	shared := 0
 	for _, word := range words {
-		if s[word] {
+		if q[word] {
 			shared++
 		}
 	}
 	return shared >= 3 && 3*shared >= 2*len(words)
 }
 
-// lastStepAbout returns the last step up to the given one in which a failure's subject occurs, or -1. A checker often
+// lastStepAbout returns the last step up to the given one with an event that a failure quotes, or -1. A checker often
 // fails only when a client or a disk receives the result of that step.
-func (c *Case) lastStepAbout(subjects failureSubjects, upTo int) int {
+func (c *Case) lastStepAbout(quoted failureWords, upTo int) int {
 	for _, f := range slices.Backward(c.factsUpTo(upTo)) {
-		if subjects.include(&f) {
+		if quoted.describes(&f) {
 			return f.Step
 		}
 	}
@@ -337,7 +337,7 @@ func deviationKindOf(f *tape.Fact) plan.Accident {
 }
 
 // describeStep describes a step in one sentence, using its three most relevant facts.
-func describeStep(t *tape.Tape, step int, m mentionedNumbers, subjects failureSubjects) string {
+func describeStep(t *tape.Tape, step int, m mentionedNumbers, quoted failureWords) string {
 	type part struct {
 		text  string
 		score int
@@ -363,7 +363,7 @@ func describeStep(t *tape.Tape, step int, m mentionedNumbers, subjects failureSu
 		if i == 0 && f.Kind == tape.FactArrived { // this arrival triggered the step
 			score += 100
 		}
-		if subjects.include(f) {
+		if quoted.describes(f) {
 			score += 200
 		}
 		if fails && isAckOfMentionedEntry(f, m) {
