@@ -6,6 +6,7 @@ require (
 	charm.land/bubbles/v2 v2.2.3
 	charm.land/bubbletea/v2 v2.4.2
 	charm.land/lipgloss/v2 v2.1.2
+	code.dny.dev/ssrf v0.3.0
 	filippo.io/age v1.4.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/anishathalye/porcupine v1.3.1

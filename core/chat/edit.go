@@ -91,6 +91,7 @@ func compareTombstone(u unsent, index uint64) int { return cmp.Compare(u.message
 
 // applyEditOrUnsend applies an Edit, or an Unsend if unsend is set.
 func (es *Edits) applyEditOrUnsend(x execution, c Edit, unsend bool) {
+	c.Body = withoutStalePreview(x, c.Body)
 	v, code := es.s.memberView(x.caller(), c.In)
 	if code == OK && !unsend {
 		code = cmp.Or(es.refuseEdit(v, c.Body), c.Blocks.refuseIfInvalid(v.viewer))
@@ -106,6 +107,9 @@ func (es *Edits) applyEditOrUnsend(x execution, c Edit, unsend bool) {
 		msg := *x.evidence.Message
 		msg.Body = c.Body
 		msg.Blocks = c.Blocks
+		if x.evidence.Text == hadPreviewImage {
+			dropStalePreviewImage(es.s, x, &msg)
+		}
 		es.replaceMessageText(x, v, msg)
 	}
 }

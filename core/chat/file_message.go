@@ -153,6 +153,15 @@ func (fs *Files) removeAttachments(message uint64, out *Outcome) {
 	}
 }
 
+// removeFirstAttachment removes the first attachment of a message, which must have one.
+func (fs *Files) removeFirstAttachment(message uint64, out *Outcome) {
+	if list := fs.byMessage[message]; len(list) > 1 {
+		fs.remove(list[0], out)
+	} else {
+		fs.removeAttachments(message, out)
+	}
+}
+
 // SetPhoto makes an image that the caller has uploaded the caller's profile photo, and deletes the previous photo. A
 // File of 0 only removes the photo.
 type SetPhoto struct{ File FileID }

@@ -108,6 +108,7 @@ const (
 	levelDeletedRoomAccess  = Level14 // who had access to a deleted room is stored
 	levelKeywordSpellings   = Level14 // a keyword matches every spelling of its word, and only visible text
 	levelLastingReports     = Level14 // a report outlives its message, and so need not block the commands of its subject
+	levelLinkPreviews       = Level14 // keywords skip a link preview, and an edit that removes its link removes it
 	LevelMoreChosenSettings = Level14 // more of the settings that were set explicitly are recorded
 	levelPausedRetries      = Level14 // a paused bot's scheduled item fails only temporarily
 	levelPauseNotices       = Level14 // users are told about revoked credentials and rejected posts

@@ -45,7 +45,7 @@ func mentionScopeAt(body string, level uint8) (reach MentionScope) {
 // keyword or with @here or @channel. They are sorted by UID. groups are the user groups in the body.
 func (s *State) mentionedMembers(at Stamp, r *room, from *account, body string, groups groupMentions) []*membership {
 	named := groups.addReachedMembers(s.namedMembers(at, r, from, body), r)
-	named = s.keywords.addMatchingMembers(named, at, r, from, body)
+	named = s.keywords.addMatchingMembers(named, at, r, from, keywordText(at, body))
 	reach := mentionScopeAt(body, at.Level)
 	if reach == ScopeNamed {
 		return named

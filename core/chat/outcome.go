@@ -96,6 +96,8 @@ type Settings struct {
 	AdminsAddEmoji bool `json:",omitempty"` // only administrators add custom emoji
 
 	ContinuousBackup bool `json:",omitempty"` // servers also back up every log entry
+
+	LinkPreviews bool `json:",omitempty"` // servers fetch previews of the links that members write
 }
 
 // DefaultSettings are those of a new cluster.

@@ -28,7 +28,7 @@ var settingRules = []settingRule{
 	{"second-factor", "The stricter value", stricterOf("optional", "required")},
 	{"take-back edit", "The stricter value", stricterOf("always", "day")},
 	{"add-emoji", "The stricter value", stricterOf("members", "admins")},
-	{"push", "The stricter value", stricterOf("on", "off")},
+	{"push link-previews", "The stricter value", stricterOf("on", "off")},
 	{"push-hosts", "The hosts that both have", commonHosts},
 	{"min-password backup-keep", "The higher value", higherNumber},
 	{"session-max session-idle unconfirmed-max", "The shorter time", shorterPeriod},

@@ -47,6 +47,7 @@ func (s *Settings) teamList() []setting {
 		{name: "unconfirmed-max", number: &s.UnconfirmedMaxSec, max: 30 * daySec, level: Level9},
 		{name: addEmojiName, flag: &s.AdminsAddEmoji, max: 1, level: Level10},
 		{name: ContinuousBackupName, flag: &s.ContinuousBackup, max: 1, level: Level12},
+		{name: linkPreviewsName, flag: &s.LinkPreviews, max: 1, level: levelLinkPreviews},
 	}
 }
 
@@ -104,6 +105,8 @@ func (s *Settings) teamOptions() []settingOption {
 			flags:         []*bool{&s.AdminsAddEmoji}},
 		{name: ContinuousBackupName, meaning: "whether each change is backed up within seconds; operators only",
 			allowedValues: []string{"off", "on"}, flags: []*bool{&s.ContinuousBackup}},
+		{name: linkPreviewsName, meaning: "whether servers fetch previews of the links that members write in the web app",
+			allowedValues: []string{"off", "on"}, flags: []*bool{&s.LinkPreviews}},
 	}
 }
 

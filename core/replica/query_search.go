@@ -143,7 +143,7 @@ type Filter struct {
 // HasLink is not checked here, because only the search index detects links.
 func (f Filter) allowsTraits(m *chat.Message) bool {
 	has := f.With & HasLink
-	if m.Files != nil {
+	if m.WithoutPreview().Files != nil {
 		has |= HasFile
 	}
 	if m.Placement != chat.InConversation || (m.Activity != nil && m.Activity.LastReply != 0) {

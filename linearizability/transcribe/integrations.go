@@ -67,7 +67,7 @@ func integrationCommand(cmd chat.Command) lin.Event {
 	case chat.ImportMessage:
 		return lin.Event{Op: lin.OpAdmin, Kind: either(c.Notice, lin.AdminImportNotice, lin.AdminImportMessage),
 			Room: uint64(c.Conversation),
-			Seq:  c.Seq, UID: uint64(c.Author), Body: c.Body, Root: c.Root, Both: c.Placement == chat.InBoth,
+			Seq:  c.Seq, UID: uint64(c.Author), Body: RecordedText(c.Body), Root: c.Root, Both: c.Placement == chat.InBoth,
 			Edited: c.Edited}
 	case chat.UpdateImport:
 		return otherCommand("update-import")

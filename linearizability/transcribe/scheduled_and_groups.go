@@ -66,7 +66,7 @@ func changeScheduled(c chat.ChangeScheduled) lin.Event {
 	changesTime := c.Parts&chat.ScheduledTime != 0
 	e := itemCall(either(changesText, either(changesTime, lin.RoomChangeBoth, lin.RoomChangeText), lin.RoomChangeTime),
 		c.ID)
-	e.Body = either(changesText, c.Body, "")
+	e.Body = either(changesText, RecordedText(c.Body), "")
 	e.Repeats = changesTime && c.Repeat != chat.Repeat{}
 	return e
 }
@@ -79,7 +79,7 @@ func manageReminder(c chat.ManageReminder) lin.Event {
 		return otherCommand("skip-reminder")
 	case chat.TakeOverReminder:
 		e.Kind = lin.RoomRemind
-		e.Body = c.Body
+		e.Body = RecordedText(c.Body)
 		e.Repeats = true
 	}
 	return e

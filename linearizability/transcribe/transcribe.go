@@ -75,7 +75,7 @@ func Command(cmd chat.Command) lin.Event {
 	case chat.SetNotifyLevel:
 		return roomCall(c.In, lin.Event{Kind: lin.RoomNotifyLevel})
 	case chat.Edit:
-		return roomCall(c.In, lin.Event{Kind: lin.RoomEdit, Seq: c.Seq, Body: c.Body})
+		return roomCall(c.In, lin.Event{Kind: lin.RoomEdit, Seq: c.Seq, Body: RecordedText(c.Body)})
 	case chat.Unsend:
 		return roomCall(c.In, lin.Event{Kind: lin.RoomUnsend, Seq: c.Seq})
 	case chat.RemoveMessage:
@@ -181,7 +181,7 @@ func setRetention(c chat.SetRetention) lin.Event {
 }
 
 func send(c chat.Send) lin.Event {
-	e := lin.Event{Op: lin.OpSend, To: c.To, Body: c.Body}
+	e := lin.Event{Op: lin.OpSend, To: c.To, Body: RecordedText(c.Body)}
 	if c.Placement != chat.InConversation {
 		e.Root = threadRoot(c.ReplyTo)
 		e.Both = c.Placement == chat.InBoth
@@ -362,7 +362,7 @@ func fillPage(e *lin.Event, op lin.Op, t *replica.Thread) {
 		e.More = t.More
 	}
 	for _, m := range t.Messages {
-		row := lin.Row{Seq: m.Seq, Pos: m.Index, From: uint64(m.Author), Body: m.Body, Edited: m.Edited != 0}
+		row := lin.Row{Seq: m.Seq, Pos: m.Index, From: uint64(m.Author), Body: RecordedText(m.Body), Edited: m.Edited != 0}
 		if m.Placement != chat.InConversation {
 			row.Root = m.ReplyTo
 			row.Both = m.Placement == chat.InBoth
@@ -412,7 +412,7 @@ func Push(sub uint64, p *replica.Push) lin.Event {
 	} else if m := p.Message; m != nil {
 		e.Seq = m.Seq
 		e.From = uint64(m.Author)
-		e.Body = m.Body
+		e.Body = RecordedText(m.Body)
 		e.Edited = m.Edited != 0
 	}
 	return e
@@ -449,4 +449,10 @@ func PushKind(p *replica.Push) string {
 		return "bot"
 	}
 	return "undeliverable"
+}
+
+// RecordedText returns a body as histories record it: without the lines of a link preview and its image, which an edit
+// may drop from the text that its command contains.
+func RecordedText(body string) string {
+	return strings.Replace(chat.WithoutPreview(body), "\n"+chat.WithFiles("", chat.PreviewImageName), "", 1)
 }

@@ -31,6 +31,7 @@ type Message struct {
 
 // newMessage converts m to a Message. room is empty for a direct message.
 func newMessage(m *chat.Message, room, author, me string) *Message {
+	m = new(m.WithoutPreview())
 	message := &Message{
 		ID: fmt.Sprintf("%d-%d-%x", m.Conversation, m.Seq, m.Chain[:8]), From: author,
 		Conversation: cmp.Or(room, author), Text: m.Text(),

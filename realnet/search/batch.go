@@ -216,6 +216,7 @@ func editRanges(documents []document) (ranges []row.Range) {
 }
 
 func (b *batch) add(d document) {
+	d.body = chat.WithoutPreview(d.body)
 	b.documents = append(b.documents, d)
 	b.bytes += d.bytes()
 }

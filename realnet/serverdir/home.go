@@ -156,6 +156,9 @@ const everydayPrefix = "parley6-"
 // oversightPrefix is the same for those of level 12.
 const oversightPrefix = "parley7-"
 
+// previewsPrefix is the same for those of level 14.
+const previewsPrefix = "parley8-"
+
 // anyTokenPrefix also matches those of later versions.
 var anyTokenPrefix = regexp.MustCompile(`^parley[1-9]\d*-`)
 
@@ -165,6 +168,8 @@ func (b *Birth) Token() string {
 	sum := sha256.Sum256(text)
 	prefix := tokenPrefix
 	switch s := b.Settings; {
+	case s.LinkPreviews:
+		prefix = previewsPrefix
 	case s.ContinuousBackup:
 		prefix = oversightPrefix
 	case s.AdminsAddEmoji:
@@ -184,7 +189,7 @@ func (b *Birth) Token() string {
 // ParseToken reads a token again.
 func ParseToken(token string) (Birth, error) {
 	rest, ok := strings.CutPrefix(pasted.Token(token), tokenPrefix)
-	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix, continuityPrefix, everydayPrefix, oversightPrefix} {
+	for _, prefix := range []string{inviteOnlyPrefix, teamPrefix, upkeepPrefix, continuityPrefix, everydayPrefix, oversightPrefix, previewsPrefix} {
 		if !ok {
 			rest, ok = strings.CutPrefix(rest, prefix)
 		}

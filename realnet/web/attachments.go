@@ -222,7 +222,7 @@ func (h *handler) servePreview(w http.ResponseWriter, r *http.Request, who trans
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), previewTimeout)
 	defer cancel()
-	preview, err := h.previewer.Preview(ctx, d, d.File.Size, shape)
+	preview, err := h.previewers.files.Preview(ctx, d, d.File.Size, shape)
 	_ = d.Close() // the error is ignored: the file was only read
 	switch {
 	case errors.Is(err, media.ErrNoPreview):

@@ -23,7 +23,6 @@ import (
 	"parley/internal/sys/host"
 	"parley/realnet"
 	"parley/realnet/internal/certs"
-	"parley/realnet/internal/media"
 	"parley/realnet/serverdir"
 	"parley/realnet/web/internal/httpbase"
 	"parley/realnet/web/internal/webapi"
@@ -115,7 +114,7 @@ func (a *siteAnnouncer) set(which **handler, h *handler) {
 }
 
 // followDomain serves the cluster's current domain until ctx ends, and restarts the site whenever the domain changes.
-func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteAnnouncer, previewer *media.Previewer) {
+func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteAnnouncer, previews previewers) {
 	name := ""
 	stop := func() {}
 	for {
@@ -125,7 +124,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteA
 			name = next
 			stop = func() {}
 			if d != nil {
-				stop = s.startDomain(ctx, g, d, page, previewer)
+				stop = s.startDomain(ctx, g, d, page, previews)
 			} else {
 				page.set(&page.domainSite, nil)
 			}
@@ -140,7 +139,7 @@ func (s *Site) followDomain(ctx context.Context, g *realnet.Gateway, page *siteA
 }
 
 func (s *Site) startDomain(
-	ctx context.Context, g *realnet.Gateway, d *tlsdomain.Domain, page *siteAnnouncer, previewer *media.Previewer,
+	ctx context.Context, g *realnet.Gateway, d *tlsdomain.Domain, page *siteAnnouncer, previews previewers,
 ) (stop func()) {
 	if s.cert != nil || len(s.proxies) > 0 {
 		g.Warn("domain",
@@ -151,7 +150,7 @@ func (s *Site) startDomain(
 	site := &Site{cfg: s.cfg, ownName: "https://" + d.ServerName(g.Hello().GetId())}
 	site.cfg.URL = "https://" + d.Name
 	h := newHandler(site, g, site.cfg.URL)
-	h.previewer = previewer
+	h.previewers = previews
 	keeper := certs.NewRenewer(g.Certificates(), d)
 	address := cmp.Or(s.cfg.DomainListen, ":443")
 	page.set(&page.domainSite, h)

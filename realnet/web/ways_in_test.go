@@ -36,6 +36,7 @@ var routeHandlers = map[string]string{
 	"issueTickets":       "POST /api/tickets",
 	"parseSearchFilters": "POST /api/filters",
 	"serveMatches":       "POST /api/matches",
+	"serveLinkPreview":   "POST /api/preview",
 	"checkUpload":        "POST /api/files/check",
 	"serveUpload":        "POST /api/files",
 	"serveDownload":      "GET /api/files/FILE",

@@ -29,7 +29,6 @@ import (
 
 	"parley/internal/auth/openid"
 	"parley/realnet"
-	"parley/realnet/internal/media"
 	"parley/realnet/internal/pages"
 	"parley/realnet/trust"
 	"parley/realnet/web/internal/httpbase"
@@ -178,14 +177,14 @@ func (s *Site) Serve(ctx context.Context, g *realnet.Gateway) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	var page siteAnnouncer
-	previewer := media.NewPreviewer()
-	watching.Go(func() { s.followDomain(ctx, g, &page, previewer) })
+	previews := newPreviewers()
+	watching.Go(func() { s.followDomain(ctx, g, &page, previews) })
 	l := s.listen(ctx, g)
 	if l == nil {
 		return
 	}
 	h := newHandler(s, g, s.url(l.Addr(), g))
-	h.previewer = previewer
+	h.previewers = previews
 	if s.cert != nil {
 		s.cert.reportStatus(g)
 		watching.Go(func() { s.cert.watch(ctx, g) })
@@ -242,7 +241,7 @@ type handler struct {
 	matchSlot chan struct{} // for highlighting search matches
 	qrSlot    chan struct{} // for rendering QR codes
 
-	previewer *media.Previewer // shared by all handlers of a server
+	previewers previewers
 
 	ssoSignIns signInSpacing
 }
@@ -285,6 +284,7 @@ func newHandler(s *Site, g *realnet.Gateway, page string) *handler {
 	h.routes.HandleFunc("GET /api/socket", h.sameOriginOnly(h.serveSocket))
 	h.routes.HandleFunc("POST /api/filters", h.sameOriginOnly(h.parseSearchFilters))
 	h.routes.HandleFunc("POST /api/matches", h.sameOriginOnly(h.serveMatches))
+	h.routes.HandleFunc("POST /api/preview", h.sameOriginOnly(h.serveLinkPreview))
 	h.routes.HandleFunc("POST /api/files/check", h.sameOriginOnly(h.withTransfer(h.checkUpload)))
 	h.routes.HandleFunc("POST /api/files", h.sameOriginOnly(h.withTransfer(h.serveUpload)))
 	h.routes.HandleFunc("GET /api/files/{key}", h.blockCrossSiteEmbeds(h.withTransfer(h.serveDownload)))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"parley/core/chat"
 	"parley/internal/terminal/event"
 	"parley/internal/terminal/format"
 	"parley/internal/terminal/safe"
@@ -14,17 +15,31 @@ import (
 func (p Painter) Body(body string, files []event.File) string { return p.withFiles(body, files, false) }
 
 func (p Painter) withFiles(body string, files []event.File, stressed bool) string {
-	if len(files) == 0 || !p.HumanReadable {
+	if !p.HumanReadable {
+		return p.text(body, stressed)
+	}
+	body, files, preview := event.CutPreview(body, files)
+	if len(files) == 0 && preview.URL == "" {
 		return p.text(body, stressed)
 	}
 	var rows []string
 	if text, _ := event.CutFiles(body, files); text != "" {
 		rows = append(rows, p.text(text, stressed))
 	}
+	if preview.URL != "" {
+		rows = append(rows, PreviewLine(preview))
+	}
 	for _, f := range files {
 		rows = append(rows, fmt.Sprintf("[file: %s, %s]", FileName(f), FileSize(f)))
 	}
 	return strings.Join(rows, safe.Continuation)
+}
+
+const maxPreviewTitleRunes = 100
+
+// PreviewLine returns a link preview as one line. The host comes first, because the sender can forge the title.
+func PreviewLine(p chat.LinkPreview) string {
+	return fmt.Sprintf("[%s: %s]", p.Host(), safe.Line(p.Title, maxPreviewTitleRunes))
 }
 
 // FileName returns a file's name, escaped to fit on one line.

@@ -6,6 +6,7 @@ package render
 import (
 	"strings"
 
+	"parley/core/chat"
 	"parley/internal/terminal/safe"
 	"parley/internal/text/markup"
 	"parley/realnet/emoji"
@@ -125,6 +126,7 @@ func paint(attributes, text string) string {
 
 // Excerpt strips the markup from a message body, for use in a quote.
 func (p Painter) Excerpt(body string) string {
+	body = chat.WithoutPreview(body)
 	if !p.formats {
 		return body
 	}

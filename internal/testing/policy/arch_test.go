@@ -290,6 +290,7 @@ var rooms = []room{
 		tests: "realnet realnet/operator realnet/serverdir realnet/backup realnet/realnettest"},
 	{name: "realnet/recording", ours: "core/chat core/replica core/session linearizability linearizability/transcribe realnet/client",
 		tests: "core/raft"},
+	{name: "realnet/web/internal/linkpreview", ours: inRealnet("media"), modules: "code.dny.dev/ssrf golang.org/x/net"},
 	{name: "realnet/web/internal/httpbase", ours: "realnet"},
 	{name: "realnet/web/internal/redelivery", ours: "core/chat", tests: rapid},
 	{name: "realnet/web/internal/hookformat", ours: "core/chat internal/text/markup realnet/slack"},
@@ -298,7 +299,7 @@ var rooms = []room{
 		modules: websocket + " golang.org/x/text"},
 	{name: "realnet/web", ours: "core/chat/tlsdomain internal/text/textfile internal/sys/disk internal/server/exposure internal/sys/host " + inRealnet("certs media pages transfer searchtext") + "core/chat core/replica core/store core/session " +
 		"internal/auth/totp internal/auth/openid realnet realnet/serverdir realnet/emoji realnet/trust realnet/wire " +
-		"realnet/web/internal/httpbase realnet/web/internal/webapi",
+		"realnet/web/internal/httpbase realnet/web/internal/linkpreview realnet/web/internal/webapi",
 		modules: websocket + " github.com/evanw/esbuild google.golang.org/grpc/mem google.golang.org/protobuf",
 		tests:   "core/raft internal/testing/attentiontest internal/testing/passkeytest realnet/client realnet/operator realnet/realnettest " + goja},
 	{name: "realnet/diary", ours: "core/chat core/raft core/replica core/store core/row", tests: "realnet/trust realnet realnet/operator realnet/realnettest"},

@@ -151,7 +151,11 @@ func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape Previ
 	if err != nil {
 		return nil, err
 	}
-	if preview, err = encode(scaleToShape(picture, o, int(info.Width), int(info.Height), shape), info.Type); err != nil {
+	small := scaleToShape(picture, o, int(info.Width), int(info.Height), shape)
+	if shape == thumbnail {
+		return encodeThumbnail(small)
+	}
+	if preview, err = encode(small, info.Type); err != nil {
 		return nil, err
 	}
 	return insertICCProfile(preview, readICCProfile(file, info.Type)), nil
@@ -161,14 +165,18 @@ func renderPreview(file *io.SectionReader, f imageFormat, info Info, shape Previ
 func scaleToShape(picture image.Image, o orientation, w, h int, shape PreviewShape) *image.RGBA {
 	part := image.Pt(w, h)
 	to := image.Pt(w, h)
+	maxSide := int64(fittedSide)
+	if shape == thumbnail {
+		maxSide = thumbnailSide
+	}
 	if longer := max(w, h); shape == ShapeSquare {
 		part = image.Pt(min(w, h), min(w, h))
 		to = image.Pt(squareSide, squareSide)
 	} else if side := min(w, h); shape == profilePhoto {
 		part = image.Pt(side, side)
 		to = image.Pt(min(side, photoSide), min(side, photoSide))
-	} else if longer > fittedSide {
-		fit := func(side int) int { return max(1, int((int64(side)*fittedSide+int64(longer/2))/int64(longer))) }
+	} else if int64(longer) > maxSide {
+		fit := func(side int) int { return max(1, int((int64(side)*maxSide+int64(longer/2))/int64(longer))) }
 		to = image.Pt(fit(w), fit(h))
 	}
 	storedW, storedH := o.size(w, h)

@@ -24,6 +24,7 @@ var harmlessSettings = [][]string{
 	{"backup-off-site", "on", "on", "off"},
 	{"page-accounts", "2", "1000"},
 	{"edit", "always", "day"},
+	{"link-previews", "on", "off"},
 	{"add-emoji", "members", "admins"},
 	{"guest-daily-files", "15B", "off", "0B"},
 	{"team-name", "", "Acme", "a\nb"},

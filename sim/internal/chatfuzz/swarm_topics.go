@@ -85,6 +85,7 @@ func (s *swarm) conversationTopics() []topic {
 			scenarios:    []func(string){s.tryCustomEmoji},
 			stateQueries: func() []replica.Query { return append(conversation(), replica.ListEmoji{}, replica.ListPeople{}) },
 		},
+		s.linkPreviewTopic(),
 		{
 			name: "user groups",
 			moves: []func(){

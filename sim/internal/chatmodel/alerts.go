@@ -255,7 +255,7 @@ func (m *Model) NotificationContent(alert *Alert, pos uint64) replica.Content {
 		c.Author = chosen + valueIf(lowerASCII(chosen) != author.lowerName, " (@"+author.Name+")")
 	}
 	if !alert.Member.Account.notifySettings.at(pos).HideText {
-		c.Text = alert.At(pos).Body
+		c.Text = withoutPreview(alert.At(pos).Body)
 		c.Date = alert.Date
 	}
 	return c

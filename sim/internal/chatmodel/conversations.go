@@ -416,6 +416,7 @@ func (m *Model) sendDirect(by *Account, c chat.Send) chat.Result {
 // editMessage edits a message, or deletes it if unsend is set. The leader must have attached the message to the log
 // entry.
 func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) chat.Result {
+	c.Body = m.withoutStalePreview(e, c.Body)
 	member, code := m.findOwnMembership(by, c.In)
 	if code != chat.OK {
 		return errorResult(code)
@@ -452,6 +453,7 @@ func (m *Model) editMessage(e *Entry, by *Account, c chat.Edit, unsend bool) cha
 		if code := m.validatePollEdit(e, msg, c.Body); code != chat.OK {
 			return errorResult(code)
 		}
+		m.dropStalePreviewImage(msg, c.Body)
 	}
 	m.markIf(m.stamp.Time-msg.Time >= day, coverage.MessageDeletedLate)
 	return m.replaceText(e, msg, Edit{Body: c.Body, blocks: c.Blocks})

@@ -13,6 +13,7 @@ const (
 	levelDeletedReplies   = chat.Level14
 	levelKeywordSpellings = chat.Level14
 	levelLastingReports   = chat.Level14
+	levelLinkPreviews     = chat.Level14
 	levelPromotedGuests   = chat.Level14
 	levelPauseNotices     = chat.Level14
 	levelPrivateItems     = chat.Level14

@@ -473,7 +473,8 @@ func (m *Model) failsSearchFilter(q replica.Search, msg *chat.Message, pos uint6
 	}
 	isReply := msg.Placement == chat.InThread || msg.Placement == chat.InBoth
 	isRoot := msg.Activity != nil && msg.Activity.LastReply != 0
-	hasFile := len(m.MessageOf(msg.Index).filesAt(pos)) > 0
+	stored := m.MessageOf(msg.Index)
+	hasFile := len(stored.filesAt(pos)) > valueIf(stored.previewImage(pos) != nil, 1)
 	return isWrong(replica.HasFile, hasFile) || isWrong(replica.IsThread, isReply || isRoot)
 }
 

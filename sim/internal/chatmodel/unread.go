@@ -209,7 +209,7 @@ func (m *Model) countMentions(v *Conversation, by *Account, msg *Message, quoted
 		a := member.Account
 		byName := slices.Contains(names, a.lowerName) || groupsReach(groups, a)
 		byText := everybody || (here && a.leaseHolder() != nil) || byName
-		if !byText && a != by && m.hasKeywordIn(a, body) {
+		if !byText && a != by && m.hasKeywordIn(a, m.keywordText(body)) {
 			m.observer.RecordMark(coverage.KeywordMentioned)
 			byText = true
 		}

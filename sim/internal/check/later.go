@@ -10,6 +10,7 @@ import (
 	"parley/core/replica"
 	"parley/core/store"
 	lin "parley/linearizability"
+	"parley/linearizability/transcribe"
 	"parley/sim/internal/chatmodel"
 	"parley/sim/internal/describe"
 	"parley/sim/internal/timing"
@@ -331,7 +332,7 @@ func (k *Checks) recordScheduledDelivery(a AppliedCommand) {
 		return
 	}
 	call := lin.Event{Op: lin.OpRoom, Kind: lin.RoomDeliver, Dev: lin.Operator, Dseq: msg.Index, Seq: uint64(c.ID),
-		Body: msg.Body}
+		Body: transcribe.RecordedText(msg.Body)}
 	if pair := a.Outcome.Result.Members; pair != [2]chat.UID{} {
 		call.Conv = slices.Compact([]uint64{uint64(min(pair[0], pair[1])), uint64(max(pair[0], pair[1]))})
 	}

@@ -69,8 +69,11 @@ func (c jobCluster) Subscription() chat.Subscribe { return pooledSubscription(c.
 func (c jobCluster) Upload(by chat.DeviceID) {
 	caller := c.Caller(by)
 	u := drawUpload(caller, c.Roll(), plan.Op{}, 0)
-	if c.Roll().UpTo(4) == 0 {
+	switch c.Roll().UpTo(4) {
+	case 0:
 		u = drawEmojiUpload(chatModel(caller), c.Roll())
+	case 1:
+		u.Name = chat.PreviewImageName
 	}
 	caller.Upload(c.Roll(), []client.Upload{u}, func([]chat.File) {})
 }

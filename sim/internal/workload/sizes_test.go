@@ -27,6 +27,7 @@ var constantLimits = map[string]string{
 	"they only validate input, and unit tests cover both sides": `
 		chat.MaxBlocksBytes chat.MaxButtons chat.MaxCommand chat.MaxDisplayName chat.MaxEmojiBytes chat.MaxEmojiName
 		chat.MaxEmojiSide chat.MaxFiles chat.MaxGroupDMMembers chat.MaxImportedEmoji chat.MaxInviteUses
+		chat.maxPreviewTextBytes chat.maxPreviewURLBytes
 		chat.MaxMonthsApart chat.MaxPixels chat.MaxReason chat.MaxRefusalText chat.MaxRoomName chat.MaxSlashText
 		chat.MaxStatus chat.MaxTitle chat.MaxTopic chat.MaxUserGroupDescription chat.MaxWarning chat.MaxWeeksApart
 		chat.MinGroupDMMembers chat.maxBackupRecipients chat.maxBucketURL chat.maxPreferenceKeyBytes

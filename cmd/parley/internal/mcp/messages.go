@@ -39,7 +39,7 @@ type message struct {
 
 func messageOf(e *event.Event) message {
 	m := message{Conversation: format.Address(e.Peer()), Number: e.Seq, Author: e.Author(), Time: render.TimeJSON(e.Date),
-		Text: e.Body, IsBot: e.Program, IsNotice: e.Notice, IsEdited: e.Edited && !e.Unsent(), IsDeleted: e.Unsent(),
+		Text: chat.WithoutPreview(e.Body), IsBot: e.Program, IsNotice: e.Notice, IsEdited: e.Edited && !e.Unsent(), IsDeleted: e.Unsent(),
 		Thread: e.Root()}
 	if m.Thread == 0 {
 		m.Quotes = e.ReplyTo

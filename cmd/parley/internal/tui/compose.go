@@ -65,7 +65,7 @@ func (d *draft) stepThroughHistory(steps int) {
 // cancel ends a quote or an edit. Modified text from the edit is kept in the input history.
 func (d *draft) cancel() {
 	if d.editing {
-		if old, _ := event.CutFiles(d.target.Body, d.target.Files); d.Text() != old && d.Text() != "" {
+		if old := d.target.TypedText(); d.Text() != old && d.Text() != "" {
 			d.addToHistory()
 		}
 		d.Set(d.textBeforeEdit)
@@ -291,7 +291,7 @@ func (m *model) saveEdit(at place, d *draft) {
 	}
 	d.addToHistory()
 	d.cancel()
-	if old, _ := event.CutFiles(e.Body, e.Files); old == text {
+	if e.TypedText() == text {
 		return
 	}
 	text = m.withAccountNames(text, e.Body)

@@ -100,7 +100,7 @@ func (m *model) refetchQuote(d *draft) {
 // updateQuote applies the current state of the message that a draft quotes or edits. now is zero if the message is
 // gone. The user's own text is kept.
 func (m *model) updateQuote(d *draft, now event.Event) {
-	old, _ := event.CutFiles(d.target.Body, d.target.Files)
+	old := d.target.TypedText()
 	isGone := now.Seq == 0
 	switch {
 	case d.editing && (isGone || now.Unsent()) && d.Text() == old:

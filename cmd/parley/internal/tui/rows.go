@@ -229,10 +229,14 @@ func (m *model) body(e *event.Event) string {
 		return faint("· " + addHyperlinks(oneLine(e.Author()+" "+render.CurrentWording(e))))
 	}
 	var lines []string
-	if text, _ := event.CutFiles(render.ReadableBody(e, m.now.Location()), e.Files); text != "" {
+	body, files, preview := event.CutPreview(render.ReadableBody(e, m.now.Location()), e.Files)
+	if text, _ := event.CutFiles(body, files); text != "" {
 		lines = append(lines, m.formatted(text))
 	}
-	for _, f := range e.Files {
+	if preview.URL != "" {
+		lines = append(lines, faint(render.PreviewLine(preview)))
+	}
+	for _, f := range files {
 		lines = append(lines, accent("↓ "+render.FileName(f))+" "+faint(render.FileSize(f)))
 	}
 	if e.Edited && e.Body != chat.ReplacedBody {
@@ -290,7 +294,7 @@ func (m *model) outgoingLines(o *outgoingMessage, width int) (lines []string) {
 		state += " · " + m.keys.keyName("unsent") + " withdraws"
 	}
 	lines = append(lines, bold(m.paint.Name(m.paint.Me))+"  "+faint(state))
-	for _, line := range m.ruler.wrap(m.formatted(o.Body), width-len(indent)) {
+	for _, line := range m.ruler.wrap(m.formatted(chat.WithoutPreview(o.Body)), width-len(indent)) {
 		lines = append(lines, indent+line)
 	}
 	return lines

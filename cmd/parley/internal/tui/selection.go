@@ -50,8 +50,7 @@ func (m *model) edit(e event.Event) {
 	d.editing = true
 	d.textBeforeEdit = d.Text()
 	m.active.selected = 0
-	text, _ := event.CutFiles(e.Body, e.Files)
-	d.Set(text)
+	d.Set(e.TypedText())
 }
 
 func (m *model) confirmDelete(e event.Event) {
@@ -65,7 +64,7 @@ func (m *model) confirmDelete(e event.Event) {
 
 // copyText copies a message's text. It sanitises the text, because it may be pasted into a terminal.
 func (m *model) copyText(e event.Event) {
-	text, _ := event.CutFiles(e.Body, e.Files)
+	text := e.TypedText()
 	m.copyToClipboard(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n"))
 }
 

@@ -193,13 +193,11 @@ func editOrDelete(m messageRef, body string) cluster.Job {
 			in.ID = e.Conversation
 		}
 		body, notes := s.WithAccountNames(ctx, name, body, e.Body)
-		if _, named := event.CutFiles(body, e.Files); !named && body != "" {
-			body = event.WithFiles(body, e.Files)
-		}
+		body, files := e.EditedBody(body)
 		var cmd chat.Command = chat.Edit{In: in, Seq: seq, Body: body}
 		state := "edited"
 		where := s.Painter().WithoutNameColours().Conversation(name)
-		text := fmt.Sprintf("Message %d to %s is now: %s", seq, where, s.Painter().Body(body, e.Files))
+		text := fmt.Sprintf("Message %d to %s is now: %s", seq, where, s.Painter().Body(body, files))
 		if body == "" {
 			cmd = chat.Unsend{In: in, Seq: seq}
 			state = "unsent"

@@ -331,7 +331,7 @@ type apiMessage struct {
 	PinnedTo    []string `json:"pinned_to,omitempty"`
 	Permalink   string   `json:"permalink,omitempty"` // set only for pins, reactions and search results
 
-	// These are set only for the bot's own messages that have buttons or other controls.
+	// These are set for the bot's own messages that have buttons or other controls. Attachments also has link previews.
 	Blocks      json.RawMessage `json:"blocks,omitempty"`
 	Attachments json.RawMessage `json:"attachments,omitempty"`
 
@@ -403,7 +403,9 @@ func (c *apiCall) formatMessage(m *chat.Message, idOf func(name string) string) 
 		Channel: func(room string) string { return idOf(wire.NormalizeRoomName("#" + room)) },
 		Group:   func(handle string) string { return idOf("@" + handle) },
 	}
-	shown := apiMessage{Type: "message", Subtype: subtypeOf(m), TS: tsOf(m.Date, m.Seq),
+	attachments := previewAttachments(m.Body)
+	m = new(m.WithoutPreview())
+	shown := apiMessage{Attachments: attachments, Type: "message", Subtype: subtypeOf(m), TS: tsOf(m.Date, m.Seq),
 		User: c.userID(m.Author), Team: c.teamID(),
 		Text: ids.Mrkdwn(m.Text())}
 	if m.Program {
@@ -433,6 +435,19 @@ func (c *apiCall) formatMessage(m *chat.Message, idOf func(name string) string) 
 			object{"name": slack.EmojiName(r.Emoji), "count": r.Count, "users": users})
 	}
 	return shown
+}
+
+var slackEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
+
+// previewAttachments returns a body's link preview in the form of Slack's unfurled links, or nil.
+func previewAttachments(body string) json.RawMessage {
+	_, p, found := chat.CutPreview(body)
+	if !found {
+		return nil
+	}
+	list, _ := json.Marshal([]object{{"id": 1, "from_url": p.URL, "title_link": p.URL, "service_name": p.Host(), // plain data
+		"title": slackEscaper.Replace(p.Title), "text": slackEscaper.Replace(p.Description)}})
+	return list
 }
 
 func subtypeOf(m *chat.Message) string {

@@ -30,8 +30,20 @@ import { dateAndTime, renderPlain } from './text.js';
 
 export const CLIP = 'm16 9-6 6a4 4 0 0 1-6-6l6-6a2.7 2.7 0 0 1 4 4l-6 6a1.4 1.4 0 0 1-2-2l5-5';
 
+// PREVIEW matches the lines of a link preview, as chat.CutPreview does. Its groups are the URL, its host, the title, the
+// description and the line of the image.
+const PREVIEW =
+  /\n\[preview\] (https?:\/\/([a-zA-Z\d.-]+)(?:[/?#](?:[^\0- <>"`@]|(?<=[!-\x7f])@)*)?) `([^`\n]+)`(?: `([^`\n]+)`)?(\n\[file: link-preview\.jpg\])?(?=(?:\n\[file: [^\n]*)*$)(?<!^Poll: [^]*)/;
+
 /** @param {Text} m */
-export const filesOf = (m) => (m.body && m.files) || [];
+export const previewIn = (m) => m.body.match(PREVIEW);
+
+/** @param {Text} m */
+export const previewImageOf = (m) =>
+  m.files?.[0]?.name === 'link-preview.jpg' && previewIn(m)?.[5] ? m.files[0] : null;
+
+/** filesOf returns a message's attachments, without the image of its link preview. @param {Text} m */
+export const filesOf = (m) => ((m.body && m.files) || []).slice(previewImageOf(m) ? 1 : 0);
 
 /** @param {Text} m */
 const namesOf = (m) => filesOf(m).map((f) => f.name);
@@ -47,14 +59,15 @@ export const withFiles = (text, names) =>
     .join('\n');
 
 /**
- * textOf returns a message's body without the lines that name its attachments. An edit from an older client may already
- * have removed them.
+ * textOf returns a message's body without its link preview and the lines that name its attachments. An edit from an
+ * older client may already have removed those lines.
  * @param {Text} m
  */
 export function textOf(m) {
   if (m.name === REMINDER_AUTHOR) return inPlainWords(m.body);
   const lines = withFiles('', namesOf(m));
-  return lines && `\n${m.body}`.endsWith(`\n${lines}`) ? m.body.slice(0, -lines.length - 1) : m.body;
+  const body = m.body.replace(PREVIEW, '');
+  return lines && `\n${body}`.endsWith(`\n${lines}`) ? body.slice(0, -lines.length - 1) : body;
 }
 
 /**
@@ -131,4 +144,11 @@ export function renderFiles(m, id) {
     }),
   );
   return withViews(list, (loaded) => loaded.showFiles(list, m, id)) ?? list;
+}
+
+/** renderPreview renders the link preview of a message that has one. @param {Text} m */
+export function renderPreview(m) {
+  const node = el('div');
+  withViews(node, (loaded) => loaded.drawPreview(node, m));
+  return node;
 }

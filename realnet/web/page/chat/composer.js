@@ -112,6 +112,11 @@ export class Composer {
    * @type {{show(c: Conversation, root: number, draft: Draft): void}[]}
    */
   notices = [];
+  /**
+   * The draft's link preview, set by parts/writing/link_watcher.js.
+   * @type {import('../parts/writing/link_watcher.js').LinkWatcher | undefined}
+   */
+  preview;
 
   #timeline;
   #conversation = NO_CONVERSATION;
@@ -304,6 +309,7 @@ export class Composer {
     this.#inBlock.hidden = this.#form.hidden || isTouchScreen() || !endsInBlock(written);
     this.tray?.show(this.#conversation, this.#root, this.#draft);
     this.later?.show(this.#conversation, this.#root, this.#draft);
+    this.preview?.show(this.#conversation, this.#root, this.#draft);
     if (input.value !== written) {
       input.value = written;
       this.#suggestions.close();
@@ -446,6 +452,7 @@ export class Composer {
       placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD',
       thread: root ? (this.#timeline.held(root) ?? state) : undefined,
       last: this.#timeline.lastMessage(),
+      withPreview: this.preview?.take() ?? ((same) => same),
       isShown,
       beforeAsking: () => {
         if (!isShown() || this.#inputs !== inputs || theDialog().open)

@@ -1,23 +1,9 @@
-// Previews of forwarded messages in lists and search results. They update after edits, erasures and access changes.
+// Finds the forwarded messages in a list item or search result. parts/rich/forwarded.js renders their previews.
 
-/** @import { Child } from '../lib/dom.js' */
-/** @import { Linked } from './linked.js' */
-import { el, fill } from '../lib/dom.js';
-import { renderBrief, whyNoText } from './attachments.js';
-import { LinkedMessages } from './linked.js';
+import { el } from '../lib/dom.js';
 import { parse } from './markup.js';
+import { withRichViews } from './on_demand.js';
 import { forwardIn } from './own_links.js';
-import { renderOrigin } from './row.js';
-
-/**
- * Maps each preview to the links that it shows. A DOM query wouldn't find them all, because search keeps its results
- * outside the document while it is closed.
- * @type {Map<WeakRef<HTMLElement>, string>}
- */
-const previews = new Map();
-
-/** @type {LinkedMessages | undefined} */
-let linked;
 
 /** renderForwarded previews the messages that a text forwards, if any. @param {string} body */
 export function renderForwarded(body) {
@@ -25,30 +11,6 @@ export function renderForwarded(body) {
   if (lines.length === 0) return null;
   const links = lines.map((line) => line.spans.map((span) => span.target).join('')).join('\n');
   const node = el('span.forwarded');
-  previews.set(new WeakRef(node), links);
-  return draw(node, links);
-}
-
-/** @param {HTMLElement} node @param {string} links */
-function draw(node, links) {
-  linked ??= new LinkedMessages(drawAll);
-  return fill(node, linked.of(links).map(renderPreview));
-}
-
-function drawAll() {
-  for (const [reference, links] of previews) {
-    const node = reference.deref();
-    if (node) draw(node, links);
-    else previews.delete(reference);
-  }
-  if (previews.size === 0) linked?.clear();
-}
-
-/** @param {Linked} other @returns {Child} */
-function renderPreview({ m, place, linked: inner }) {
-  if (!m) return el('span', 'This message is private or was erased.');
-  return [
-    el('span', renderOrigin({ in: place, author: m.name }, m), m.body ? renderBrief(m, '…') : whyNoText(m)),
-    inner.filter(({ isForward }) => isForward).map(renderPreview),
-  ];
+  withRichViews(node, (loaded) => loaded.drawForwarded(node, links));
+  return node;
 }

@@ -11,7 +11,16 @@ import { count } from '../lib/numbers.js';
 import { isRoom, state } from '../lib/state.js';
 import { activityOf, asPicture } from './activity.js';
 import './activity_lists.js';
-import { copyOf, filesOf, renderBrief, renderFiles, textOf, whyNoText } from './attachments.js';
+import {
+  copyOf,
+  filesOf,
+  previewIn,
+  renderBrief,
+  renderFiles,
+  renderPreview,
+  textOf,
+  whyNoText,
+} from './attachments.js';
 import { callLinkIn, renderCall } from './calls.js';
 import { isSaved } from './choices.js';
 import { isWritable } from './conversations.js';
@@ -108,7 +117,7 @@ export function describeRow(c, m, { previous, quoted, linked = [], isNew, inThre
     people: /** @type {string[]} */ ([]),
     isMerged: false,
     absent: !body && whyNoText(m, several),
-    files: filesOf(m),
+    files: m.files,
     call: callLinkIn(body),
     buttons: (body && m.blocks?.buttons) || [],
     version: Math.max(index, m.edited),
@@ -310,7 +319,7 @@ function renderAuthor(row) {
 }
 
 /**
- * renderContent renders a message's text, its linked messages and its attachments.
+ * renderContent renders a message's text, its linked messages, its link preview and its attachments.
  * @param {Keep} keep
  * @param {Row | Message} m
  * @param {Linked[]} linked
@@ -321,6 +330,8 @@ function renderAuthor(row) {
 function renderContent(keep, m, linked, id, act) {
   const text = textOf(m);
   const call = callLinkIn(m.body);
+  const preview = previewIn(m);
+  const files = filesOf(m);
   const hashes = linked.map(({ hash }) => hash);
   return [
     call && keep(['call', call], () => renderCall(call)),
@@ -339,7 +350,8 @@ function renderContent(keep, m, linked, id, act) {
         act,
       ),
     ),
-    filesOf(m).length && keep(m.files, () => renderFiles(m, id)),
+    preview && keep(preview, () => renderPreview(m)),
+    files.length && keep(files, () => renderFiles({ ...m, files }, id)),
   ];
 }
 

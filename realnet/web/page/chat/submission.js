@@ -32,6 +32,7 @@ import { giveBack } from './returned_texts.js';
  * @property {Sent.Placement} placement where a reply in a thread appears
  * @property {{index: number}} [thread] the thread's root message, or an upper bound for its log index
  * @property {Message} [last] the newest message, which "+:emoji:" reacts to
+ * @property {(draft: Draft) => Draft} withPreview adds the link preview that the composer showed
  * @property {() => boolean} isShown reports whether the composer has stayed in this conversation or thread
  * @property {() => void} beforeAsking throws if a dialog would interrupt the user's next message
  * @property {() => void} onPost is called when the text turns out to be a new message
@@ -169,7 +170,7 @@ async function refreshTarget(s, target) {
  * @param {string} body
  */
 async function editPending(s, message, body) {
-  if (await correct(`${message.pending}`, body)) return;
+  if (await correct(`${message.pending}`, s.withPreview({ ...s.draft, text: body }).text)) return;
   await refreshTarget(s, message);
   if (s.draft.edit?.message.pending)
     throw new Error('Not saved, because this message may already have been delivered. Save again once it is sent.');
@@ -177,8 +178,9 @@ async function editPending(s, message, body) {
 }
 
 /** @param {Submission} s @param {string} body */
-function postMessage({ id, c, root, draft, due, placement, thread, onPost }, body) {
-  const entry = outboxEntry(c, root, { ...draft, text: body }, { due, placement, target: targetOf(draft) ?? thread });
+function postMessage({ id, c, root, draft, due, placement, thread, onPost, withPreview }, body) {
+  const whole = withPreview({ ...draft, text: body });
+  const entry = outboxEntry(c, root, whole, { due, placement, target: targetOf(draft) ?? thread });
   if (!draft.edit) onPost();
   return post(entry, id);
 }

@@ -7,7 +7,7 @@ import { count } from '../../lib/numbers.js';
 import { isRoom } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { aboutMessage, runNow } from '../../net/sender.js';
-import { filesOf, renderFiles, textOf, whyNoText } from '../../chat/attachments.js';
+import { filesOf, previewIn, renderFiles, renderPreview, textOf, whyNoText } from '../../chat/attachments.js';
 import { joined } from '../../chat/conversations.js';
 import { erasing } from '../../chat/on_demand.js';
 import { authorOf, headingOf, nameOf } from '../../chat/people.js';
@@ -106,6 +106,7 @@ function renderCase({ m, where, reports }) {
     el(
       'div.said',
       m.body ? textOf(m) && renderText(textOf(m)) : el('p.notice', whyNoText(m)),
+      previewIn(m) && renderPreview(m),
       files.length && renderFiles({ ...m, files }, id),
     ),
     el(

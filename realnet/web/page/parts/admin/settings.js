@@ -87,6 +87,10 @@ const WORDS = {
       'How many scheduled messages and reminders the whole team can have.',
     ],
     'add-emoji': ['Custom emoji', 'Who can add custom emoji. Guests cannot.'],
+    'link-previews': [
+      'Link previews',
+      'Whether the servers fetch a preview when a member writes a link. This tells the site about the link, and can use up a link that works only once.',
+    ],
     'max-blocked': ['Blocked people', 'How many people one account can block.'],
   },
   'Rooms': {
@@ -165,6 +169,8 @@ const CHOICES = {
   'login-policy=multi': 'Multiple',
   'auth=password': 'Required',
   'auth=open': 'None',
+  'link-previews=on': 'On',
+  'link-previews=off': 'Off',
   'hide-names=on': 'On',
   'hide-names=off': 'Off',
   'take-back=day': 'For a day',

@@ -7,6 +7,7 @@ import { Refusal, addRefusals } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { picking, uploading } from '../../chat/on_demand.js';
 import { labelOf } from '../../chat/people.js';
+import { shrinkEmoji, uploadEmoji } from './emoji_image.js';
 import { emojiNameOfFile, typedEmojiName } from './emoji_names.js';
 
 const MAX_ROWS = 50;
@@ -48,7 +49,7 @@ const refusal = (code, text) => Object.assign(new Error(text), { code });
  */
 async function addEmoji(name, file, keys, signal) {
   if (file.size === 0) throw refusal('E_EMPTY', 'The file is empty.');
-  const { shrinkEmoji, uploadEmoji, withoutLocation } = await uploading();
+  const { withoutLocation } = await uploading();
   const image = await shrinkEmoji(file).catch((error) => Promise.reject(refusal('E_BAD_FILE', error.message)));
   const bytes = await withoutLocation(image)
     .then((blob) => blob.arrayBuffer())

@@ -13,6 +13,7 @@ import { DOWNLOAD, downloadLink, evict, isFinal, loadInto, readBeginning } from 
 import { mayBeText, renderTextFile } from './text_file.js';
 import { pictureButton } from './viewer.js';
 
+export { drawPreview } from './link_preview.js';
 export { downloadLink, saveFile } from './source.js';
 
 const PREVIEW_PX = 800; // the maximum dimension of a server-generated preview

@@ -24,8 +24,9 @@ import { askNow } from '../../net/connection.js';
 import { outage } from '../../net/outage.js';
 import { aboutMessage, post, resend, runNow, update } from '../../net/sender.js';
 import { showLater } from '../../chat/activity_lists.js';
-import { renderBrief, textOf, withFiles } from '../../chat/attachments.js';
+import { previewImageOf, previewIn, renderBrief, textOf, withFiles } from '../../chat/attachments.js';
 import { joined } from '../../chat/conversations.js';
+import { adminDialogs } from '../../chat/on_demand.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
 import { FilesField } from './files_field.js';
 import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
@@ -246,21 +247,23 @@ export function change(item, c) {
     if (words === null) return;
     const hasText = isReworded || files.isChanged();
     const hasTime = due > 0 && (time.isChanged() || !item.due);
-    /** @param {Received.File[]} all */
-    const run = (all) => {
+    const preview = previewIn(item) ? (await adminDialogs()).keptPreviewLine(item, words) : '';
+    /** @param {Received.File[]} chosen */
+    const run = (chosen) => {
+      const all = chosen.filter((f) => preview || f !== previewImageOf(item));
       const ids = all.map((f) => parseInt(f.key));
       const names = all.map((f) => f.name);
       const changes = {
         id: item.id,
         parts: (hasText ? TEXT_PART : 0) | (hasTime ? TIME_PART : 0),
-        ...(hasText && { body: withFiles(words, names), files: ids }),
+        ...(hasText && { body: withFiles(words + preview, names), files: ids }),
         ...(hasTime && { due, repeat: repeat ?? undefined }),
       };
       return runOn([item.id, ...ids], { changeScheduled: changes });
     };
-    if (hasText) checkSize(withFiles(words, files.names()), isOwnReminder(item));
+    if (hasText) checkSize(withFiles(words + preview, files.names()), isOwnReminder(item));
     try {
-      if (wasSent && isReworded) await sent.edit(words);
+      if (wasSent && isReworded) await sent.edit(words + preview);
       else if (!wasSent && (hasText || hasTime)) await files.save(run);
     } catch (error) {
       return sent.explain(/** @type {Error} */ (error));

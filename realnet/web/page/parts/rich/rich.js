@@ -1,7 +1,8 @@
-// The entry point for polls and code blocks. They enhance text that chat/text.js has already rendered, so
-// a message is readable before this part has loaded.
+// The entry point for polls, code blocks and forwards in lists. They enhance text that chat/text.js has already
+// rendered, so a message is readable before this part has loaded.
 
 export { drawCode } from './code.js';
+export { drawForwarded } from './forwarded.js';
 export { drawPoll, withdrawIfChanged } from './poll.js';
 export { askForPoll, editPoll } from './poll_form.js';
 

@@ -1,10 +1,7 @@
-// Image processing in the browser: thumbnails, profile photos and resized emoji.
+// Image processing in the browser: thumbnails and profile photos.
 
 // The maximum number of pixels in an image. The servers have the same limit.
 const MAX_PIXELS = 52e6;
-const MAX_EMOJI_BYTES = 256 << 10;
-const MAX_EMOJI_SIDE = 1024;
-const SHRUNK_SIDE = 128;
 
 /** @param {{type: string}} file */
 export const mayBePicture = ({ type }) => /^image\/(png|jpeg|gif|webp|avif|heic|heif|bmp)$/.test(type);
@@ -16,7 +13,7 @@ export const mayBePicture = ({ type }) => /^image\/(png|jpeg|gif|webp|avif|heic|
  * @param {Blob} blob
  * @param {(image: HTMLImageElement) => T} use
  */
-async function withImage(blob, use) {
+export async function withImage(blob, use) {
   const image = new Image();
   try {
     await new Promise((resolve, reject) =>
@@ -55,26 +52,6 @@ export const drawSquare = (blob, side) =>
     pen.drawImage(image, ((part - width) / 2) * scale, ((part - height) / 2) * scale, width * scale, height * scale);
     return canvas;
   });
-
-/**
- * shrinkEmoji returns an image unchanged if the servers accept its size. Otherwise, it returns a small PNG that keeps
- * the proportions and transparency.
- * @param {Blob} blob
- */
-export const shrinkEmoji = (blob) =>
-  withImage(blob, async (image) => {
-    const { naturalWidth: width, naturalHeight: height } = image;
-    if (blob.size <= MAX_EMOJI_BYTES && Math.max(width, height) <= MAX_EMOJI_SIDE) return blob;
-    const scale = Math.min(1, SHRUNK_SIDE / Math.max(width, height));
-    const canvas = document.createElement('canvas');
-    canvas.width = Math.max(1, Math.round(width * scale));
-    canvas.height = Math.max(1, Math.round(height * scale));
-    const pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
-    pen.imageSmoothingQuality = 'high';
-    pen.drawImage(image, 0, 0, canvas.width, canvas.height);
-    return /** @type {Blob | null} */ (await new Promise((resolve) => canvas.toBlob(resolve))) ?? blob;
-    // If a small file can't be decoded, upload it anyway and let the server explain the problem.
-  }).catch((error) => (blob.size > MAX_EMOJI_BYTES ? Promise.reject(error) : blob));
 
 /**
  * drawThumbnail returns a thumbnail, or null if the image can't be decoded.

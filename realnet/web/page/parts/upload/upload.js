@@ -17,8 +17,8 @@ import { MAX_FILES, TOO_MANY, Tray, whyNot } from './tray.js';
 
 export { showFiles } from './pending.js';
 export { withoutLocation } from './location.js';
-export { shrinkEmoji } from './picture.js';
-export { attach } from './queue.js';
+export { withImage } from './picture.js';
+export { attach, forget, uploadOf } from './queue.js';
 
 // For the browser tests.
 export { keptIDs, read } from './store.js';
@@ -169,17 +169,6 @@ export async function setPhoto(picture, watcher = {}) {
 }
 
 /**
- * uploadEmoji creates a custom emoji from an image.
- * @param {string} name
- * @param {Blob} picture
- * @param {AbortSignal} [signal]
- */
-export async function uploadEmoji(name, picture, signal) {
-  await awaitFailover();
-  await uploadFor('addEmoji', picture, name, { signal, forEmoji: true });
-}
-
-/**
  * uploadMore uploads additional attachments and calls run with all of the message's files. It deletes the new uploads
  * if anything fails.
  * @param {Received.File[]} kept
@@ -213,7 +202,7 @@ export async function uploadMore(kept, added, signal, run) {
  * @param {string} name
  * @param {Watcher} watcher
  */
-async function uploadFor(verb, blob, name, watcher) {
+export async function uploadFor(verb, blob, name, watcher) {
   const uploaded = await uploadBlob(blob, name, newKey(), watcher);
   try {
     watcher.signal?.throwIfAborted();

@@ -10,6 +10,7 @@ import { blockIn, toggleBlock } from './code_block.js';
 import { composerField, setState, stateOf } from './field.js';
 import { isApple, showHelp } from './help.js';
 import { askForLink } from './link.js';
+import './link_watcher.js';
 import './list_copy.js';
 import { continueList, toggleMarker } from './list_items.js';
 import './notices.js';
