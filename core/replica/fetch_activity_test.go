@@ -327,7 +327,7 @@ func TestNoActivityFromAfterRemoval(t *testing.T) {
 	}
 }
 
-// A message that was taken back loses its reactions, its pin and its mentions. Its thread stays.
+// A deleted message loses its reactions, its pin and its mentions. Its thread stays, and counts the replies that remain.
 func TestUnsentMessageKeepsOnlyItsThread(t *testing.T) {
 	a, people := inTeam(t, "ada", "bob")
 	ada := people[0]
@@ -341,7 +341,7 @@ func TestUnsentMessageKeepsOnlyItsThread(t *testing.T) {
 	a.wantBodies(thread, "||two")
 	want(t, "reactions, pin, replies",
 		fmt.Sprintf("%v %q %d", thread[0].Activity.Reactions, thread[0].Activity.PinnedBy, thread[0].Activity.Replies),
-		`[] "" 2`)
+		`[] "" 1`)
 	want(t, "placement of a reply that was taken back", thread[1].Placement, chat.InThread)
 	want(t, "pins", len(a.list(bob, replica.ListMessages{Kind: replica.Pins, In: general})), 0)
 	want(t, "mentions", len(a.list(bob, replica.ListMessages{Kind: replica.Mentions})), 0)
