@@ -93,6 +93,7 @@ var everyCall = withMembersCommands(map[string]accessCall{
 	"list_room_reminders": {query: replica.ListRoomReminders{}},
 	"list_belongings":     {query: replica.ListBelongings{Name: "root"}, admin: true},
 	"list_hooks":          {query: replica.ListHooks{}, admin: true},
+	"list_private":        {query: replica.ListPrivate{}},
 })
 
 func withMembersCommands(calls map[string]accessCall) map[string]accessCall {

@@ -195,20 +195,44 @@ func (in Input) checkFormat(item string) error {
 }
 
 func (in Input) checkNumber(item string) error {
-	n, err := strconv.ParseFloat(item, 64)
-	least, noMin := strconv.ParseFloat(in.Min, 64)
-	most, noMax := strconv.ParseFloat(in.Max, 64)
 	switch {
-	case err != nil || strings.Trim(item, "-.0123456789") != "":
+	case !isDecimal(item):
 		return errors.New("enter a number")
 	case in.Kind == IntegerInput && strings.Contains(item, "."):
 		return errors.New("enter a whole number")
-	case noMin == nil && n < least:
+	case isDecimal(in.Min) && compareDecimals(item, in.Min) < 0:
 		return fmt.Errorf("enter at least %.40s", in.Min)
-	case noMax == nil && n > most:
+	case isDecimal(in.Max) && compareDecimals(item, in.Max) > 0:
 		return fmt.Errorf("enter at most %.40s", in.Max)
 	}
 	return nil
+}
+
+func isDecimal(text string) bool {
+	digits := strings.Replace(strings.TrimPrefix(text, "-"), ".", "", 1)
+	return digits != "" && strings.Trim(digits, "0123456789") == ""
+}
+
+// compareDecimals compares digits, because Apply must not use floating point.
+func compareDecimals(a, b string) int {
+	signA, wholeA, fractionA := splitDecimal(a)
+	signB, wholeB, fractionB := splitDecimal(b)
+	size := cmp.Or(cmp.Compare(len(wholeA), len(wholeB)), cmp.Compare(wholeA, wholeB), cmp.Compare(fractionA, fractionB))
+	return cmp.Or(cmp.Compare(signA, signB), signA*size)
+}
+
+func splitDecimal(text string) (sign int, whole, fraction string) {
+	digits, isNegative := strings.CutPrefix(text, "-")
+	whole, fraction, _ = strings.Cut(digits, ".")
+	whole = strings.TrimLeft(whole, "0")
+	fraction = strings.TrimRight(fraction, "0")
+	switch {
+	case whole+fraction == "":
+		return 0, "", ""
+	case isNegative:
+		return -1, whole, fraction
+	}
+	return 1, whole, fraction
 }
 
 func hasTimeLayout(text, layout string) bool {

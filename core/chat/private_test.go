@@ -219,6 +219,7 @@ func TestCheckValue(t *testing.T) {
 		{Input{Kind: EmailInput}, "a@b", "a|a@|a b@c"},
 		{Input{Kind: URLInput}, "https://a", "javascript:a"},
 		{Input{Kind: IntegerInput, Min: "-1", Max: "5"}, "-1|5", "6|-2|1.5|NaN|1e0"},
+		{Input{Kind: DecimalInput, Min: "-1.5", Max: "10.25"}, "-1.50|-0|9.9|010.250|.5", "-1.51|-10|10.3|100|1.2.3|-|.|1-2"},
 		{Input{Kind: DecimalInput}, "1.5", "1.5.|Inf|0x1"},
 	} {
 		for list, want := range map[string]bool{test.valid: true, test.invalid: false} {

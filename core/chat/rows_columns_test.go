@@ -113,8 +113,8 @@ func TestRowSetHoldsUnownedRows(t *testing.T) {
 
 // Writing a row allocates only its values. This fails if rowOf grows too large to be inlined.
 func TestWritingARowAllocatesOnce(t *testing.T) {
-	if testing.CoverMode() != "" {
-		t.Skip("coverage counters count towards the inlining budget")
+	allocations := testing.AllocsPerRun(10, func() { termRun{first: 1}.row() })
+	if testing.CoverMode() == "" { // coverage counters count towards the inlining budget
+		equal(t, "allocations", allocations, 1)
 	}
-	equal(t, "allocations", testing.AllocsPerRun(10, func() { termRun{first: 1}.row() }), 1)
 }

@@ -190,8 +190,8 @@ func (m *Machine) WorkUsage(u *Usages, out *Output) {
 	*u = (*u)[:0]
 	l := &m.cfg.Limits
 	u.Add("rate buckets of password guesses", len(m.door.guesses), l.RateBuckets+2) // one guess adds up to three
-	u.Add("conversations in a search for expired messages", len(m.erasure.survey.searches), l.ExpiryProbes)
-	m.door.addUsage(u, l, m.fetches.nextID-uint64(len(out.Fetches)))
+	m.erasure.addUsage(u, l)
+	m.door.addUsage(u, l, m.fetches.lastIDBefore(out))
 	m.fetches.addUsage(u, l)
 	m.turns.addMemoryUsage(u, &m.cfg)
 	m.relays.addProposalUsage(u, l)

@@ -119,7 +119,8 @@
 //
 // State: scheduler.
 //
-// Entry points: runDue, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf.
+// Entry points: runDue, deadline, applied, deposed, status, clone, summary, clockRead, ownEntry, entryOf,
+// addUsage.
 //
 // Uses: date, door, role, room, wall.
 //
@@ -134,7 +135,7 @@
 // State: erasure.
 //
 // Entry points: expire, expireDeadline, sweep, sweepDeadline, purge, purgeDeadline, purged, applied, installed, status,
-// summary, readers, survey, previewFetched, pinCount, pinsFetched, expireInvitations, invitationsDeadline.
+// summary, readers, survey, previewFetched, pinCount, pinsFetched, expireInvitations, invitationsDeadline, addUsage.
 //
 // Uses: clockedAt, courier, door, feeds, files, log, overlay, raft, shares, store.
 //
@@ -147,7 +148,7 @@
 // State: relays.
 //
 // Entry points: runDue, deadline, installed, deposed, clone, summary, propose, postApplied, importApplied,
-// isUpdatingImport, entryOf, answer, needsNoRead, layoutFetched, addUsage.
+// isUpdatingImport, entryOf, answer, needsNoRead, layoutFetched, addUsage, addProposalUsage.
 //
 // Uses: comparing, date, door, levels, raft, role, room, shares, turns.
 package replica

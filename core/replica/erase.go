@@ -33,6 +33,10 @@ func (e *erasure) applied(m *Machine, out *Output) {
 // installed restarts the purge after a snapshot is installed.
 func (e *erasure) installed() { e.purging = purging{inFlight: e.purging.inFlight} }
 
+func (e *erasure) addUsage(u *Usages, l *Limits) {
+	u.Add("conversations in a search for expired messages", len(e.survey.searches), l.ExpiryProbes)
+}
+
 func (e *erasure) readers() (sweeper, expirer reader) { return &e.sweeper, &e.expirer }
 
 // summary describes the state for Machine.Hash. It is empty if nothing was ever erased and no retention period is set.

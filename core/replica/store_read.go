@@ -236,3 +236,6 @@ func decodeExpectedMessage(rows []row.Row, id chat.ConversationID, seq uint64) (
 	}
 	return msg, err
 }
+
+// lastIDBefore returns the ID of the last read that began before the Step that produced out.
+func (f *fetches) lastIDBefore(out *Output) uint64 { return f.nextID - uint64(len(out.Fetches)) }

@@ -198,7 +198,7 @@ func TestUnpackedExport(t *testing.T) {
 		}
 	}
 	if err := os.Symlink(filepath.Join(dir, "secret"), filepath.Join(folder, "data", "20240101", "a")); err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	for _, path := range []string{folder, bare} {
 		if _, err := Open(path); err == nil || !strings.Contains(err.Error(), "symbolic link") {

@@ -22,3 +22,12 @@ func TestQuoteMatchesTheReleasedToolchain(t *testing.T) {
 		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }
+
+// Fold changes only ASCII letters, so its result can't depend on the toolchain's Unicode tables.
+func TestFoldChangesOnlyASCII(t *testing.T) {
+	for name, want := range map[string]string{"": "", "ada": "ada", "Ada-LOVELACE_2": "ada-lovelace_2", "ÉVA": "Éva"} {
+		if got := Fold(name); got != want {
+			t.Errorf("Fold(%q) = %q, want %q", name, got, want)
+		}
+	}
+}
