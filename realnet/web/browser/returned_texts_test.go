@@ -44,6 +44,63 @@ func TestTextsStayApartOnASlowLink(t *testing.T) {
 	ada.hasDraft("/stauts at lunch")
 }
 
+// holdsCommandList delays the queries for the bots' commands, which a text that starts with a slash waits for.
+func (p *tab) holdsCommandList() (release func()) {
+	p.t.Helper()
+	p.is(`((send, frames) => {
+		WebSocket.prototype.send = function (text) {
+			if (text.includes('listSlashCommands')) frames.push(() => send.call(this, text));
+			else send.call(this, text);
+		};
+		window.releaseFrames = () => ((WebSocket.prototype.send = send), frames.forEach((pass) => pass()), true);
+		return true;
+	})(WebSocket.prototype.send, [])`)
+	return func() { p.is("releaseFrames()") }
+}
+
+// A text that comes back with attachments keeps them, and stays apart from the next message.
+func TestReturnedTextKeepsItsFiles(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada, _ := startRecipients(t)
+	release := ada.holdsCommandList()
+	ada.write("#text", "/stauts see the plan")
+	ada.pasteFiles("plan.txt")
+	ada.hasStored(1)
+	ada.keys("\r")
+	ada.hasDraft("")
+	ada.keys("and then")
+	release()
+	ada.sees(".returned small", "has a question")
+	ada.sees(".returned p", "plan.txt")
+	ada.hasDraft("and then")
+	ada.seesNo(".tile")
+	ada.click("Send")
+	ada.shows("and then")
+	ada.reloadAndWait()
+	ada.clickAmong(".returned button", "Edit")
+	ada.hasDraft("/stauts see the plan")
+	ada.sees(".tile", "plan.txt")
+}
+
+// A text that was entered in an empty DM comes back there, although a first message has since given the DM its ID.
+func TestTextComesBackToANewDM(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada, bob := startRecipients(t)
+	ada.visit("#/to/bob")
+	ada.sees("#title", "bob")
+	release := ada.holdsCommandList()
+	ada.write("#text", "/stauts at lunch")
+	ada.keys("\r")
+	ada.hasDraft("")
+	bob.say("ada", "hello")
+	ada.until("Shared.state.open.id")
+	ada.keys("and then")
+	release()
+	ada.sees(".returned small", "has a question")
+	ada.hasTexts(".returned bdi", "/stauts at lunch")
+	ada.hasDraft("and then")
+}
+
 // Typing that follows a failed command immediately starts a new message, but a later correction edits the command.
 func TestTypingAfterAFailedCommand(t *testing.T) {
 	tier.Nightly(t, "page")

@@ -291,7 +291,7 @@ export class Composer {
     const before = this.#input.value;
     this.#draft.replyTo ??= inField?.unsent.replyTo; // for load, because the stored draft omits the quoted text
     this.load();
-    const isNew = inField?.why && !inField.unsent.files && this.#input.value !== before;
+    const isNew = inField?.why && this.#input.value !== before;
     if (isNew) this.#justReturned = { ...inField, at: performance.now() };
   }
 

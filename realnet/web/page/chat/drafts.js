@@ -25,6 +25,7 @@ import { titleOf } from './people.js';
  * @property {string} id
  * @property {string} text
  * @property {string} why
+ * @property {Attached[]} [files]
  * @property {Message} [replyTo] the quoted message, without its text
  * @property {boolean} [wasEarly] whether the text was meant for a conversation that was still opening
  */

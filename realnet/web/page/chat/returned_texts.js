@@ -5,7 +5,15 @@
 /** @import { Conversation } from './conversations.js' */
 /** @import { Draft } from './drafts.js' */
 import { emit } from '../lib/state.js';
+import { joined } from './conversations.js';
 import { encodeTargets, joinDrafts, loadDraft, saveDraft } from './drafts.js';
+
+/**
+ * current returns the conversation that holds c's draft. A DM gets its ID with its first message, which may have been
+ * sent since the user pressed Enter.
+ * @param {Conversation} c
+ */
+const current = (c) => (!c.id && !c.awaited && joined().find((o) => o.name === c.name && !o.archived)) || c;
 
 /**
  * withReturned returns a draft with one more text set aside.
@@ -14,9 +22,9 @@ import { encodeTargets, joinDrafts, loadDraft, saveDraft } from './drafts.js';
  * @param {string} why
  * @param {boolean} [wasEarly]
  */
-export function withReturned(draft, { text, edit, replyTo }, why, wasEarly) {
-  const quote = edit ? {} : JSON.parse(encodeTargets({ replyTo }));
-  const returned = [{ id: crypto.randomUUID(), text: edit?.text ?? text, why, wasEarly, ...quote }];
+export function withReturned(draft, { text, edit, replyTo, files }, why, wasEarly) {
+  const targets = edit ? {} : JSON.parse(encodeTargets({ replyTo, files }));
+  const returned = [{ id: crypto.randomUUID(), text: edit?.text ?? text, why, wasEarly, ...targets }];
   return joinDrafts(draft, { text: '', returned });
 }
 
@@ -28,6 +36,7 @@ export function withReturned(draft, { text, edit, replyTo }, why, wasEarly) {
  * @param {string} why
  */
 export function setAside(c, root, unsent, why) {
+  c = current(c);
   saveDraft(c, root, withReturned(loadDraft(c, root), unsent, why));
   emit('returned');
 }
@@ -42,11 +51,10 @@ export function setAside(c, root, unsent, why) {
  */
 export function giveBack(c, root, unsent, why, wasEarly) {
   const { text, files, replyTo, edit } = unsent;
+  c = current(c);
   const since = loadDraft(c, root);
   const isFree = !since.edit && (edit ? since.text === text : !since.text && !since.files);
-  // Only a draft can hold attachments, so a text that has some always returns there.
-  if (!isFree && (edit || !files)) return setAside(c, root, unsent, why || 'Not sent.');
-  const joined = () => joinDrafts({ text, files, replyTo: since.replyTo ?? replyTo, edit: since.edit }, since);
-  saveDraft(c, root, edit ? { ...since, edit } : joined());
+  if (!isFree) return setAside(c, root, unsent, why || 'Not sent.');
+  saveDraft(c, root, edit ? { ...since, edit } : { ...since, text, files, replyTo: since.replyTo ?? replyTo });
   emit('returned', { unsent, why, wasEarly });
 }

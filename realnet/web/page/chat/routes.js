@@ -20,6 +20,7 @@ import { awaitedDrafts, loadDraft, moveDraft, noteRoot, saveDraft } from './draf
 import { askForFirstMessages } from './first_messages.js';
 import { renderHeader, renderPlainHeader } from './header.js';
 import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
+import { fileNamesOf } from './outgoing.js';
 import { onPeople, titleOf } from './people.js';
 import { THREADS, address, beginVisit, goTo } from './places.js';
 import { JOINED } from './signin.js';
@@ -231,11 +232,11 @@ function showFailure(hash, error) {
  */
 function offerDraft(name) {
   const c = { ...NO_CONVERSATION, name };
-  const { text, files = [] } = loadDraft(c, 0);
-  const written = withFiles(
-    text,
-    files.map((f) => f.name),
-  );
+  const draft = loadDraft(c, 0);
+  const written = [...(draft.returned ?? []), draft]
+    .map((one) => withFiles(one.text, fileNamesOf(one)))
+    .join('\n')
+    .trim();
   if (written) confirm('Your draft is for a deleted account', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
 }
 

@@ -167,8 +167,9 @@ export class Timeline {
     // If the cache lacks the requested message during a failover, wait for the next server instead of showing other
     // messages.
     if ((place || Number.isFinite(seq)) && known && !covers(known, wanted) && !outage()) return;
-    if (known && known.from > wanted)
-      this.#view.lacksUnread = this.#reading.currentMark().unread > known.messages.length;
+    // A thread's unread count omits deleted replies.
+    const counted = known && known.from > wanted && known.messages.filter((m) => m.body || !this.#root);
+    if (counted) this.#view.lacksUnread = this.#reading.currentMark().unread > counted.length;
     if (known || c.last < c.first) return this.#present(known ?? emptySpan(c.first));
     if (this.#view.waited) return;
     this.#view.waited = true;

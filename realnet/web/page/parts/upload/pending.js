@@ -146,7 +146,9 @@ export async function showFiles(text, { id, code, files = [] }) {
 const inDrafts = () =>
   Object.keys(localStorage)
     .filter((key) => key.startsWith(`${accountKey()}/target `))
-    .flatMap((key) => JSON.parse(localStorage.getItem(key) ?? '{}').files ?? []);
+    .map((key) => JSON.parse(localStorage.getItem(key) ?? '{}'))
+    .flatMap((draft) => [draft, ...(draft.returned ?? [])])
+    .flatMap(({ files = [] }) => files);
 
 async function unneeded() {
   const kept = await keptIDs();

@@ -6,7 +6,9 @@
 /** @import { Draft, Returned } from '../../chat/drafts.js' */
 import { button, el, reconcile } from '../../lib/dom.js';
 import { on } from '../../lib/state.js';
+import { renderClip } from '../../chat/attachments.js';
 import { joinDrafts, loadDraft, orNone, saveDraft } from '../../chat/drafts.js';
+import { uploading } from '../../chat/on_demand.js';
 import { submissions, writtenIn } from '../../chat/submission.js';
 
 const SHOWN_LENGTH = 200;
@@ -45,15 +47,24 @@ export class UnsentTexts {
 
   /** @param {Returned} unsent */
   #renderRow(unsent) {
-    const { id, text, why } = unsent;
+    const { id, text, why, files = [] } = unsent;
+    const discard = async () => {
+      this.#remove(id);
+      for (const file of files) (await uploading()).forget(file.id);
+    };
     return el(
       'div.absent',
-      el('p', el('bdi', text.slice(0, SHOWN_LENGTH), text.length > SHOWN_LENGTH && '…'), el('small', why || 'Pending')),
+      el(
+        'p',
+        el('bdi', text.slice(0, SHOWN_LENGTH), text.length > SHOWN_LENGTH && '…'),
+        files.map((file) => renderClip(file.name)),
+        el('small', why || 'Pending'),
+      ),
       why &&
         el(
           'div.buttons',
           button('Edit', () => this.#remove(id, unsent), '.quiet'),
-          button('Discard', () => this.#remove(id), '.quiet'),
+          button('Discard', discard, '.quiet'),
         ),
     );
   }
@@ -65,7 +76,12 @@ export class UnsentTexts {
   #remove(id, kept) {
     const c = this.#composer.conversation;
     const { returned = [], ...rest } = loadDraft(c, this.#root);
-    const front = { text: kept?.text ?? '', replyTo: kept?.replyTo ?? rest.replyTo, edit: rest.edit };
+    const front = {
+      text: kept?.text ?? '',
+      files: kept?.files,
+      replyTo: kept?.replyTo ?? rest.replyTo,
+      edit: rest.edit,
+    };
     saveDraft(c, this.#root, joinDrafts(front, { ...rest, returned: orNone(returned.filter((r) => r.id !== id)) }));
     this.#composer.load();
     this.#composer.focus();
