@@ -180,3 +180,24 @@ func TestLinkPreviews(t *testing.T) {
 	ada.keys("\r")
 	lastIs(newsSite+"/slow", 0)
 }
+
+// A card that arrives behind the scheduling dialog has not been seen, so it is not sent. The tab's fetch is replaced, and
+// no site is contacted.
+func TestPreviewBehindADialogIsNotSent(t *testing.T) {
+	tier.Nightly(t, "page")
+	_, ada := startTeam(t, 1)
+	ada.until("await (await importFile('chat/on_demand.js')).writing()")
+	ada.is(`((real) => window.fetch = (url, ...rest) => !String(url).endsWith('/api/preview') ? real(url, ...rest)
+		: new Promise((done) => window.respond = () => (done(Response.json({line: $[0]})), true)))(fetch.bind(window))`,
+		"[preview] "+newsSite+" `News`")
+	ada.write("#text", newsSite)
+	ada.keys(" ")
+	ada.until("window.respond")
+	ada.click("Schedule for later")
+	ada.until("all('[name=when]').length")
+	ada.is("respond()")
+	ada.until("document.querySelector('.link-draft .link-card')")
+	ada.until("document.querySelector('.link-draft').getAnimations().every((a) => a.playState !== 'running')")
+	ada.submit("when", "tomorrow 9:00")
+	ada.hasScheduled(newsSite)
+}

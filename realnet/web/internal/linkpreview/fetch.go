@@ -52,11 +52,12 @@ type Fetcher struct {
 
 // NewFetcher returns a Fetcher that re-encodes images with the given Previewer.
 func NewFetcher(images *media.Previewer) *Fetcher {
-	// The transport has no proxy, because the dialer would check only the proxy's address.
-	dialer := &net.Dialer{Control: addressRule.Safe}
+	// The transport has no proxy, because the dialer would check only the proxy's address. Dialing and the TLS handshake
+	// need their own timeouts, because they continue after their request has been cancelled.
+	dialer := &net.Dialer{Control: addressRule.Safe, Timeout: fetchTimeout}
 	return &Fetcher{images: images, slots: make(chan struct{}, maxConcurrentFetches),
 		transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true,
-			MaxResponseHeaderBytes: maxHeaderBytes}}
+			TLSHandshakeTimeout: fetchTimeout, MaxResponseHeaderBytes: maxHeaderBytes}}
 }
 
 // Fetch describes the page at link for a user. ownHosts are the cluster's host names, which it never contacts. If only

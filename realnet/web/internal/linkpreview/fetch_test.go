@@ -9,6 +9,7 @@ import (
 	"image"
 	"image/jpeg"
 	"image/png"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -16,6 +17,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"code.dny.dev/ssrf"
 
@@ -155,4 +158,21 @@ func TestFetch(t *testing.T) {
 			t.Errorf("%s got %d connections", address, n)
 		}
 	}
+}
+
+// A site that never finishes the TLS handshake does not keep its connection. The site is a pipe, so nothing is dialled.
+func TestStalledHandshakeIsClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer far.Close()
+		f := NewFetcher(nil)
+		f.transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return near, nil }
+		if _, err := f.Fetch(t.Context(), 1, "https://a.example/", nil); err == nil {
+			t.Fatal("the fetch succeeded")
+		}
+		_ = far.SetReadDeadline(time.Now().Add(fetchTimeout)) // fails only if the pipe is closed
+		if _, err := io.Copy(io.Discard, far); err != nil {
+			t.Errorf("the connection is still open: %v", err)
+		}
+	})
 }

@@ -5,7 +5,7 @@
 
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft } from '../../chat/drafts.js' */
-import { button, el, fill, icon } from '../../lib/dom.js';
+import { afterClose, button, el, fill, icon, theDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
 import { isCorrectable, messagesOf, textsIn, update } from '../../net/sender.js';
 import { chosenServer } from '../../net/servers.js';
@@ -186,8 +186,10 @@ export class PreviewField {
     const draft = this.#draft;
     const text = writtenIn(draft);
     const hasTooManyFiles = !draft.edit && lines.endsWith(IMAGE_LINE) && draft.files?.length === MAX_FILES;
+    // Without an image of its own, the preview would take the user's file for it.
+    const hasNamesake = !draft.edit && draft.files?.[0].name === IMAGE_NAME;
     const isMessage = !text.startsWith('Poll: ') && !looksLikeCommand(draft, 0);
-    return isMessage && !hasTooManyFiles && !whyTooLong(text + lines, draft);
+    return isMessage && !hasTooManyFiles && !hasNamesake && !whyTooLong(text + lines, draft);
   }
 
   // lines returns the lines of the preview that the draft has, or an empty string.
@@ -216,7 +218,11 @@ export class PreviewField {
       const remove = button(icon('M5 5l10 10M15 5 5 15'), () => this.#remove(), '.icon');
       Object.assign(remove, { ariaLabel: 'Remove link preview', title: 'Remove link preview' });
       fill(this.#element, drawPreview(el('div'), edited ?? { body: lines }, src), remove);
-      this.#fadeIn = this.#element.animate({ opacity: [0.5, 1] }, NOTICE_MS);
+      const fadeIn = (this.#fadeIn = this.#element.animate({ opacity: [0.5, 1] }, NOTICE_MS));
+      // A dialog hides the card, and the one for scheduling sends the message as it closes.
+      if (!theDialog().open) return;
+      fadeIn.pause();
+      afterClose(() => fadeIn.play());
     });
   }
 
