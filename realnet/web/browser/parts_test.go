@@ -38,6 +38,7 @@ func TestStylesStayInTheirPart(t *testing.T) {
 	bob := c.person(chat.Signup{Name: "bob"})
 	const table = "Step | Owner | Minutes\n--|--|--:\nMigrate | @ada | 4"
 	bob.reply("#general", bob.say("#general", table), table)
+	ada.until("await (await importFile('chat/people.js')).directory()")
 	ada.clicks("Administration", "Create a bot")
 	ada.sees("button", "Create bot")
 	ada.clickAmong("dialog button", "Close")

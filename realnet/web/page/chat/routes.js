@@ -7,20 +7,18 @@
 //   #/admin/SECTION
 
 /** @import { Conversation } from './conversations.js' */
-import { $, confirm, showError } from '../lib/dom.js';
+import { $, showError } from '../lib/dom.js';
 import { emit, isRoom, on, state, store, stored, teamName } from '../lib/state.js';
 import { askAhead, askNow } from '../net/connection.js';
 import { isLoss } from '../net/outage.js';
 import { Refusal } from '../net/refusals.js';
-import { withFiles } from './attachments.js';
 import { awaitedAt, beforeWriting, decoded } from './awaited.js';
 import { Composer } from './composer.js';
 import { NO_CONVERSATION, findConversation, findPerson, isNewsOf, joined, linkTo } from './conversations.js';
-import { awaitedDrafts, loadDraft, moveDraft, noteRoot, saveDraft } from './drafts.js';
+import { awaitedDrafts, moveDraft, noteRoot } from './drafts.js';
 import { askForFirstMessages } from './first_messages.js';
 import { renderHeader, renderPlainHeader } from './header.js';
-import { hideAdministration, listing, showAdministration, threading } from './on_demand.js';
-import { fileNamesOf } from './outgoing.js';
+import { hideAdministration, listing, showAdministration, threading, writing } from './on_demand.js';
 import { onPeople, titleOf } from './people.js';
 import { THREADS, address, beginVisit, goTo } from './places.js';
 import { JOINED } from './signin.js';
@@ -222,22 +220,8 @@ function showFailure(hash, error) {
       'This link will open when you reconnect. You can still write in the conversations in your sidebar.',
     );
   showAwaited(awaitedAt(hash, error.message), 'This conversation could not be opened', error.message);
-  if (code === 'E_NO_SUCH_USER') offerDraft(decoded(hash.slice('#/to/'.length)));
-}
-
-/**
- * offerDraft shows the draft of a first message to a deleted account, and offers to discard it. The sidebar lists such
- * a draft, but no composer can show it.
- * @param {string} name
- */
-function offerDraft(name) {
-  const c = { ...NO_CONVERSATION, name };
-  const draft = loadDraft(c, 0);
-  const written = [...(draft.returned ?? []), draft]
-    .map((one) => withFiles(one.text, fileNamesOf(one)))
-    .join('\n')
-    .trim();
-  if (written) confirm('Your draft is for a deleted account', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
+  if (code === 'E_NO_SUCH_USER')
+    writing().then((loaded) => loaded.offerDraft(decoded(hash.slice('#/to/'.length))), showError);
 }
 
 function showWelcome() {

@@ -9,10 +9,11 @@ import { Refusal } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame, grant } from '../../chat/namesake.js';
 import { signingIn } from '../../chat/on_demand.js';
-import { askAbout, authorOf, avatarOf, directory, labelOf, personOf, showFromDirectory } from '../../chat/people.js';
+import { askAbout, authorOf, avatarOf, directory, labelOf, personOf } from '../../chat/people.js';
 import { newPasswordField } from '../../chat/signin.js';
 import { countWays, wordsOf } from './auth_methods.js';
 import { offerBotSettings } from './bot_settings.js';
+import { createBot, renderTokenActions } from './bot_tokens.js';
 import { renderGivenUp, renderRefusal, renderSkipped } from './bots.js';
 import { renderSlashCommands } from './slash_commands.js';
 import { eraseAccount, eraseDeleted } from './erasure.js';
@@ -114,7 +115,6 @@ export function accountsSection() {
         after: stateOf(a) || (a.uid === state.me.uid && tag('You')),
       }),
   });
-  const createBot = () => showFromDirectory('Create a bot', (loaded) => loaded.createBot());
   const forDeleted = el(
     'div.buttons',
     button('Offboard a deleted account', offboardDeleted, '.destructive'),
@@ -200,7 +200,7 @@ async function manageAccount(name, uid) {
     renderRefusal(a),
     renderGivenUp(a),
     renderSkipped(a),
-    a.bot && actions && el('div.buttons', rows.renderTokenActions(a), offerBotSettings(a)),
+    a.bot && actions && el('div.buttons', renderTokenActions(a, rows), offerBotSettings(a)),
     actions?.everyday ??
       el('p.hint', 'This is your account. Only another administrator can change your role or suspend you.'),
     await renderSlashCommands(a, () => showAccount(name, uid)),

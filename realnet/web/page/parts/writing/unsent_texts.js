@@ -4,11 +4,13 @@
 /** @import { Composer } from '../../chat/composer.js' */
 /** @import { Conversation } from '../../chat/conversations.js' */
 /** @import { Draft, Returned } from '../../chat/drafts.js' */
-import { button, el, reconcile } from '../../lib/dom.js';
+import { button, confirm, el, reconcile } from '../../lib/dom.js';
 import { on } from '../../lib/state.js';
-import { renderClip } from '../../chat/attachments.js';
+import { renderClip, withFiles } from '../../chat/attachments.js';
+import { NO_CONVERSATION } from '../../chat/conversations.js';
 import { joinDrafts, loadDraft, orNone, saveDraft } from '../../chat/drafts.js';
 import { uploading } from '../../chat/on_demand.js';
+import { fileNamesOf } from '../../chat/outgoing.js';
 import { submissions, writtenIn } from '../../chat/submission.js';
 
 const SHOWN_LENGTH = 200;
@@ -86,4 +88,19 @@ export class UnsentTexts {
     this.#composer.load();
     this.#composer.focus();
   }
+}
+
+/**
+ * offerDraft shows the draft of a first message to a deleted account, and offers to discard it. The sidebar lists such
+ * a draft, but no composer can show it.
+ * @param {string} name
+ */
+export function offerDraft(name) {
+  const c = { ...NO_CONVERSATION, name };
+  const draft = loadDraft(c, 0);
+  const written = [...(draft.returned ?? []), draft]
+    .map((one) => withFiles(one.text, fileNamesOf(one)))
+    .join('\n')
+    .trim();
+  if (written) confirm('Your draft is for a deleted account', written, 'Discard', () => saveDraft(c, 0, { text: '' }));
 }

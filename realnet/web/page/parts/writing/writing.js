@@ -24,6 +24,7 @@ import './unsaved.js';
 export { pastedText };
 
 export { showHelp };
+export { offerDraft } from './unsent_texts.js';
 
 /** explainFailure says why a formatting command has changed nothing. @param {HTMLTextAreaElement} input */
 const explainFailure = (input) =>

@@ -5,18 +5,16 @@ import { button, closeDialog, dialog, el, field, form, thisDialog, toast } from 
 import { NAME_RULE } from '../../net/refusals.js';
 import { runNow } from '../../net/sender.js';
 import { checkSame } from '../../chat/namesake.js';
-import { askAbout } from '../../chat/people.js';
-import { drawToken, resumeBot, showSecret } from './programs.js';
-import { confirmRevocation } from './revocation.js';
-import { describeStopped, showStopped } from './stopped.js';
+import { askAbout, directory } from '../../chat/people.js';
 
 /**
  * giveToken generates a bot token, and shows it once the cluster has stored its hash.
  * @param {string} name
- * @param {(hash: string) => Promise<import('./stopped.js').Stopped | void>} give
+ * @param {(hash: string) => Promise<import('../directory/stopped.js').Stopped | void>} give
  */
 async function giveToken(name, give) {
   const isShown = thisDialog();
+  const { describeStopped, drawToken, showSecret } = await directory();
   const { token, hash } = await drawToken();
   const stopped = await give(hash);
   if (!isShown()) return toast(`The token for ${name} could not be shown. Create a new token.`);
@@ -54,11 +52,12 @@ export function createBot() {
 /**
  * renderTokenActions renders an administrator's buttons for replacing or revoking a bot's token.
  * @param {Received.Account} bot
+ * @param {Awaited<ReturnType<typeof directory>>} part
  * @returns {Child}
  */
-export function renderTokenActions({ name, uid, hasToken, paused }) {
+export function renderTokenActions({ name, uid, hasToken, paused }, { confirmRevocation, resumeBot, showStopped }) {
   /**
-   * @param {import('./revocation.js').Revocation} revocation
+   * @param {import('../directory/revocation.js').Revocation} revocation
    * @param {string} [hash] the new token's hash, or undefined to revoke the token
    */
   const set = (revocation, hash) =>
