@@ -77,3 +77,17 @@ func FuzzParsePoll(f *testing.F) {
 		equal(t, "ballot", pollChecksumsOf(strings.Join(lines, "\n")), pollChecksumsOf(body))
 	})
 }
+
+// A copy of a poll does not ask for votes. Other text stays as it is.
+func TestCopyOf(t *testing.T) {
+	const instructions = "\nTo vote, react with a number, such as 1️⃣. Votes are public."
+	for _, c := range []struct{ body, want string }{
+		{lunchPoll + instructions, lunchPoll},
+		{WithFiles(lunchPoll+instructions, "menu.pdf"), WithFiles(lunchPoll, "menu.pdf")},
+		{lunchPoll, lunchPoll},
+		{"Lunch?" + instructions, "Lunch?" + instructions},
+		{planURL + planPreview, planURL},
+	} {
+		equal(t, c.body, CopyOf(c.body), c.want)
+	}
+}

@@ -246,6 +246,15 @@ func ParsePoll(body string) (Poll, bool) {
 	return poll, true
 }
 
+// CopyOf returns a body for use outside its message, as in a quote or notification. It omits a link preview, and a poll's
+// line on how to vote, because a reaction counts only on the original.
+func CopyOf(body string) string {
+	if poll, _ := ParsePoll(body); poll.Instructions != "" {
+		return strings.Replace(body, "\n"+poll.Instructions, "", 1)
+	}
+	return WithoutPreview(body)
+}
+
 // isPollTrailer reports whether a line is blank or names an attachment.
 func isPollTrailer(line string) bool {
 	return collapseSpaces(line) == "" || strings.HasPrefix(line, "[file: ")

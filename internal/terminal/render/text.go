@@ -126,7 +126,7 @@ func paint(attributes, text string) string {
 
 // Excerpt strips the markup from a message body, for use in a quote.
 func (p Painter) Excerpt(body string) string {
-	body = chat.WithoutPreview(body)
+	body = chat.CopyOf(body)
 	if !p.formats {
 		return body
 	}

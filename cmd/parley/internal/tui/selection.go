@@ -64,7 +64,7 @@ func (m *model) confirmDelete(e event.Event) {
 
 // copyText copies a message's text. It sanitises the text, because it may be pasted into a terminal.
 func (m *model) copyText(e event.Event) {
-	text := e.TypedText()
+	text := chat.CopyOf(e.TypedText())
 	m.copyToClipboard(strings.ReplaceAll(safe.Text(cmp.Or(text, e.Body)), safe.Continuation, "\n"))
 }
 

@@ -103,7 +103,7 @@ func (n *Notifier) fetchTexts(h Host) {
 // TextFetched caches the current text of the message that an alert refers to.
 func (n *Notifier) TextFetched(h Host, alert *chat.Alert, msg *chat.Message) {
 	t := &n.texts
-	body := chat.WithoutPreview(msg.Body)
+	body := chat.CopyOf(msg.Body)
 	body = strings.ToValidUTF8(body[:min(len(body), maxNotifiedText)], "")
 	t.list = append(t.list, cachedText{alert.Message, msg.Date, strings.Clone(body)})
 	t.list = slices.Delete(t.list, 0, max(len(t.list)-h.Limits().PushTexts, 0))
