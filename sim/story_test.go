@@ -128,7 +128,8 @@ func TestCardShowsCrashAndRepeatedQuestion(t *testing.T) {
 		return ""
 	})
 	wantAll(t, card, `ada's client crashes, after its request to send "Lunch?" to "bob"; it restarts at 2.535`,
-		`before, most recently: n`, `responds to ada: send "Lunch?" to "bob": done`)
+		`commits up to entry 5; responds to ada`,
+		`responds to ada: send "Lunch?" to "bob": done (cached response to a retry) at entry 5   <- here`)
 }
 
 // A card shows the upgrade of the cluster and of the server that it names.

@@ -30293,4 +30293,4 @@ func file_parley_proto_init() {
 	file_parley_proto_depIdxs = nil
 }
 
-// protogen sum: 5a56475b05e7109a3b775900740ce579fd13f996b0754cf7f12fac7de02dfe17
+// protogen sum: 93500c6a73aac3c49024f984a937341ceea35efa4dbfdd2ee9c734410cd044c5

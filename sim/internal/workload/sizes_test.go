@@ -49,6 +49,8 @@ var constantLimits = map[string]string{
 		chat.MaxListedStops chat.maxAccountsToReview replica.maxRecentStopLists`,
 	"they are local constants that only shorten a text or a list of names": `
 		chat.most`,
+	"they only tell a salvage which values are impossible, and a seeded unit test covers them": `
+		chat.maxEntriesAhead chat.maxFeedLength chat.maxLogIndex`,
 	"they are the defaults of settings that runs lower": `
 		chat.MaxMembers chat.MaxMemberships chat.MaxRooms chat.MaxRoomsPerAccount chat.maxBlocked feed.Page
 		replica.maxEmojiPage`,

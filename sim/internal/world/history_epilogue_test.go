@@ -39,7 +39,7 @@ func TestEpilogueIsJudgedAfterRestoreAndRollback(t *testing.T) {
 		for checker, other := range map[string]string{"history": check.Porcupine, check.Porcupine: "history"} {
 			var send *lin.Event
 			for i := range h.Events {
-				if e := &h.Events[i]; e.E == lin.OK && e.Conv != nil {
+				if e := &h.Events[i]; e.E == lin.OK && len(e.Conv) == 2 { // a DM with oneself may have any number of notices
 					send = e
 				}
 			}
