@@ -99,7 +99,7 @@ func controlsIn(e node, depth int) (controls []node) {
 var buttonStyles = map[string]chat.ButtonStyle{"primary": chat.PrimaryButton, "danger": chat.DangerButton}
 
 func (n Names) convertControl(e node) chat.Button {
-	label := cmp.Or(n.plainLine(cmp.Or(e.text("text"), e.text("placeholder"))), unsupportedKind(e))
+	label := cmp.Or(n.plainLine(e, "text"), n.plainLine(e, "placeholder"), unsupportedKind(e))
 	if e.text("type") != "button" {
 		return chat.Button{Label: label, Style: chat.UnavailableControl}
 	}
@@ -113,25 +113,30 @@ func (n Names) convertConfirmation(e node) chat.Confirmation {
 		return chat.Confirmation{}
 	}
 	return chat.Confirmation{
-		Title: cmp.Or(n.plainLine(confirm.text("title")), "Are you sure?"), Text: n.plainLine(confirm.text("text")),
-		Yes: n.plainLine(confirm.text("confirm")), No: n.plainLine(confirm.text("deny")),
+		Title: cmp.Or(n.plainLine(confirm, "title"), "Are you sure?"), Text: n.plainLine(confirm, "text"),
+		Yes: n.plainLine(confirm, "confirm"), No: n.plainLine(confirm, "deny"),
 	}
 }
 
-// plainLine converts text to one line in which clients interpret no markup, and therefore no emoji shortcodes.
-func (n Names) plainLine(text string) string {
-	n, text, _ = n.spend(text)
-	text = emojiNames.ReplaceAllStringFunc(n.convertUnformatted(text), func(run string) string {
+// plainLine converts a field to one line in which clients interpret no markup, and therefore no emoji shortcodes.
+func (n Names) plainLine(e node, key string) string {
+	n, text, _ := n.spend(e.text(key))
+	if e.child(key).text("type") == "plain_text" {
+		text = unescape(text)
+	} else {
+		text = n.convertUnformatted(text)
+	}
+	text = emojiNames.ReplaceAllStringFunc(text, func(run string) string {
 		return convertEmojiRun("a", run, "") // a preceding letter makes it substitute every known emoji
 	})
 	return chat.SanitizeLine(Redact(text), len(text))
 }
 
 // labelsOf returns the labels of buttons as one line of literal text.
-func labelsOf(buttons []chat.Button) string {
+func (n Names) labelsOf(buttons []chat.Button) string {
 	var labels []string
 	for _, b := range buttons {
-		labels = append(labels, markLiteral(b.Label))
+		labels = append(labels, b.Label)
 	}
-	return strings.Join(labels, " · ")
+	return markLiteral(n.withoutFormatting(strings.Join(labels, " · ")))
 }

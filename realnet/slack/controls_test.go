@@ -28,6 +28,29 @@ func TestControls(t *testing.T) {
 	}
 }
 
+// The plain texts of a control or form keep what would be a reference in mrkdwn.
+func TestPlainLabelsKeepAngleBrackets(t *testing.T) {
+	const text = "<!here> <@U1> <https://a.example|b>"
+	view := strings.ReplaceAll(`{"type": "modal", "title": TEXT, "submit": TEXT, "close": TEXT, "blocks": [
+		{"type": "actions", "elements": [{"type": "button", "text": TEXT, "confirm": {"title": TEXT, "text": TEXT}}]},
+		{"type": "input", "label": TEXT, "hint": TEXT, "element": {"type": "static_select", "placeholder": TEXT,
+			"option_groups": [{"label": TEXT, "options": [{"text": TEXT, "description": TEXT, "value": "v"}]}]}}]}`,
+		"TEXT", `{"type": "plain_text", "text": "`+text+`"}`)
+	form, _, err := ConvertView(view, names, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	button := form.Fields[0].Button
+	menu := form.Fields[1]
+	in := menu.Button.Input.Decode()
+	for i, got := range []string{form.Title, form.Submit, form.Close, button.Label, button.Confirm.Title, button.Confirm.Text,
+		menu.Button.Label, menu.Hint, in.Placeholder, in.Options[0].Label, in.Options[0].Description, in.Options[0].Group} {
+		if got != text {
+			t.Errorf("text %d is %q", i, got)
+		}
+	}
+}
+
 // A bot that sends its stored blocks back gets the same IDs, and a message with controls always has a text.
 func FuzzControls(f *testing.F) {
 	f.Add(controlBlocks, `[{"blocks": [{"accessory": {"type": "button"}}, null, "x"]}]`)

@@ -48,7 +48,7 @@ func (t inputType) key(prefix string, multiple bool) string {
 // a form was opened from, or empty.
 func (n Names) withInput(control chat.Button, e node, currentRoom string) chat.Button {
 	t := inputTypeOf(e.text("type"))
-	in := chat.Input{Kind: kindOf(e, t.kind), Type: e.text("type"), Placeholder: n.plainLine(e.text("placeholder")),
+	in := chat.Input{Kind: kindOf(e, t.kind), Type: e.text("type"), Placeholder: n.plainLine(e, "placeholder"),
 		Options: n.convertOptions(e), Min: e.text("min_value"), Max: e.text("max_value"),
 		MinLength: uint64(e.number("min_length", chat.MaxInputLength)),
 		MaxLength: uint64(cmp.Or(e.number("max_length", chat.MaxInputLength), e.number("max_selected_items", chat.MaxOptions)))}
@@ -96,8 +96,8 @@ func (n Names) convertOptions(e node) (options []chat.InputOption) {
 	for _, group := range append(e.list("option_groups"), e) {
 		for _, o := range group.list("options") {
 			if o.text("url") == "" {
-				options = append(options, chat.InputOption{Label: n.plainLine(o.text("text")), Value: optionValue(o),
-					Description: n.plainLine(o.text("description")), Group: n.plainLine(group.text("label"))})
+				options = append(options, chat.InputOption{Label: n.plainLine(o, "text"), Value: optionValue(o),
+					Description: n.plainLine(o, "description"), Group: n.plainLine(group, "label")})
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func (c Content) buildPost(names Names, body string, blocks, attachments []node)
 		parts = append(parts, complete(names.convertAttachment(a), []node{a}, false))
 	}
 	if p.Text, p.Literals = finishText(parts); p.Text == "" { // a message that has only buttons still needs a text
-		own = labelsOf(p.Blocks.Buttons)
+		own = names.labelsOf(p.Blocks.Buttons)
 		p.Text, p.Literals = finishText([]string{own})
 	}
 	p.AttachmentsLine = 1

@@ -52,6 +52,7 @@ func TestPostNamesWhatIsLeftOut(t *testing.T) {
 
 // Plain text is never a mention, a style, code, a labelled link, a quote or a heading, wherever it appears.
 func TestPlainTextIsNeverMarkup(t *testing.T) {
+	const onlyAButton = `{"type": "actions", "elements": [{"type": "button", "text": {"type": "plain_text", "text": TEXT}}]}`
 	for _, block := range []string{
 		`{"type": "plain_text", "text": TEXT}`,
 		`{"type": "raw_text", "text": TEXT}`,
@@ -60,13 +61,15 @@ func TestPlainTextIsNeverMarkup(t *testing.T) {
 		`{"type": "actions", "elements": [{"type": "button", "text": {"text": TEXT}, "url": "https://a.example"}]}`,
 		`{"type": "actions", "elements": [{"type": "overflow", "options": [{"text": {"text": TEXT}, "url": "tel:1"}]}]}`,
 		`{"type": "actions", "elements": [{"type": "button", "text": {"text": TEXT}}]}`,
+		onlyAButton,
 	} {
 		for text, kept := range map[string]string{
 			"[1] <!channel>": "<!channel>", "[1] <@U1>": "<@U1>", "[1] *a b* c": "*a", "[1] __init__ ~a~": "__init__",
 			"[a](https://evil.example)": "[a]", "a](https://evil.example)": "a]", "> 5": ">", "# of errors": "#",
 			"[1] ```a": "a",
 		} {
-			post := Content{Blocks: []byte("[" + strings.ReplaceAll(block, "TEXT", strconv.Quote(text)) + "]")}.Post(names)
+			blocks := "[" + strings.ReplaceAll(block, "TEXT", strconv.Quote(text)) + "]"
+			post := Content{Blocks: []byte(blocks), KeepsControls: block == onlyAButton}.Post(names)
 			got := chat.EscapeMentions(post.Text, post.Literals, math.MaxInt, func(string) bool { return true })
 			lines := markup.Parse(got)
 			isMarkup := func(s markup.Span) bool {

@@ -44,8 +44,8 @@ func ConvertView(text string, names Names, currentRoom string) (_ chat.Form, lef
 	}
 	names.isNewMessage = true
 	c := viewConversion{names: names, currentRoom: currentRoom, blockIDs: map[string]bool{}, form: chat.Form{
-		Title: names.plainLine(view.text("title")), Submit: names.plainLine(view.text("submit")),
-		Close: names.plainLine(view.text("close")), ExternalID: view.text("external_id"),
+		Title: names.plainLine(view, "title"), Submit: names.plainLine(view, "submit"),
+		Close: names.plainLine(view, "close"), ExternalID: view.text("external_id"),
 		NotifyOnClose: view.flag("notify_on_close"), ClearOnClose: view.flag("clear_on_close"),
 	}}
 	for i, block := range blocks {
@@ -95,13 +95,13 @@ func (c *viewConversion) addInput(block node) error {
 	if e == nil || c.form.Submit == "" {
 		return errors.New("an input block needs an element, and its view needs a submit button")
 	}
-	field := chat.FormField{Button: c.convertControl(block, e, 0), Hint: c.names.plainLine(block.text("hint")),
+	field := chat.FormField{Button: c.convertControl(block, e, 0), Hint: c.names.plainLine(block, "hint"),
 		Required: !block.flag("optional"), Sends: block.flag("dispatch_action")}
 	if field.Required && field.Button.Input == "" {
 		return fmt.Errorf("nobody could submit this form, because Parley does not support its required %.40q element, or its options",
 			e.text("type"))
 	}
-	label := cmp.Or(c.names.plainLine(block.text("label")), field.Button.Label)
+	label := cmp.Or(c.names.plainLine(block, "label"), field.Button.Label)
 	if field.Button.Label = chat.TruncateText(label, chat.MaxButtonLabelBytes); field.Button.Label != label {
 		field.Text, _ = finishText([]string{c.names.plainText(block.text("label"))})
 	}

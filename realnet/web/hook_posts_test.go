@@ -48,10 +48,12 @@ func TestPlainTextKeepsHarmlessAtSigns(t *testing.T) {
 	room, b := botInOps(t, 1)
 	newAPIBot(t, room.c, "outsider")
 	const (
-		harmless = "npm install @acme/widgets @outsider `@ada` "
-		blocks   = `[{"type": "plain_text", "text": "` + harmless + `@Ada. @here"}]`
-		inRoom   = harmless + "＠Ada. ＠here"
-		direct   = harmless + "＠Ada. @here"
+		inCode   = "`@ada`"
+		harmless = "npm install @acme/widgets @outsider "
+		blocks   = `[{"type": "mrkdwn", "verbatim": true, "text": "` + inCode + `"},
+			{"type": "plain_text", "text": "` + harmless + `@Ada. @here"}]`
+		inRoom = inCode + "\n" + harmless + "＠Ada. ＠here"
+		direct = inCode + "\n" + harmless + "＠Ada. @here"
 	)
 	v := sender(t, room.c, 0)
 	v.posts(room.path, `{"channel": "@outsider", "blocks": `+blocks+`}`, "200 ok") // a webhook stays in its room
