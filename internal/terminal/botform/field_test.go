@@ -1,7 +1,9 @@
 package botform
 
 import (
+	"context"
 	"slices"
+	"strings"
 	"testing"
 
 	"parley/core/chat"
@@ -34,5 +36,20 @@ func TestAnswersNameOptions(t *testing.T) {
 		if got := c.menu.parse(c.text, c.isFromScript); !slices.Equal(got, c.want) {
 			t.Errorf("%q (from a script: %v) gives %q, want %q", c.text, c.isFromScript, got, c.want)
 		}
+	}
+}
+
+// The line editor obeys colours, so a bot's initial value that has one is shown only in escaped form. Enter keeps it.
+func TestInitialValueCannotStyleThePrompt(t *testing.T) {
+	f := &field{input: chat.Input{Kind: chat.TextInput, Initial: []string{"a\x1b[8mhidden"}}}
+	sh := sheet{terminal: &Terminal{Edits: true, Ask: func(_ context.Context, q Question) (string, error) {
+		if shown := q.Prompt + q.Initial; strings.Contains(shown, "\x1b") || !strings.Contains(shown, "hidden") {
+			t.Errorf("the line is %q", shown)
+		}
+		return "", nil
+	}}}
+	store := func(_ *field, value []string) { t.Errorf("the value becomes %q", value) }
+	if err := sh.readField(t.Context(), f, nil, store); err != nil {
+		t.Error(err)
 	}
 }

@@ -162,9 +162,11 @@ func (sh *sheet) askField(ctx context.Context, f *field, heading []string, store
 func (sh *sheet) readField(ctx context.Context, f *field, heading []string, store func(*field, []string)) error {
 	q := Question{Lines: heading, Prompt: f.prompt(sh.value(f)), Multiline: f.input.Kind == chat.MultilineInput}
 	readsLines := q.Multiline && !sh.terminal.FullScreen
-	isInPlace := sh.terminal.Edits && f.input.Kind.IsTyped() && !readsLines
+	current := strings.Join(sh.value(f), "")
+	// The line editor obeys colours, with which a bot could hide a part of its initial value.
+	isInPlace := sh.terminal.Edits && f.input.Kind.IsTyped() && !readsLines && !strings.Contains(current, "\x1b")
 	if isInPlace {
-		q.Initial = strings.Join(sh.value(f), "")
+		q.Initial = current
 		q.Prompt = f.prompt(nil)
 	}
 	if readsLines {
