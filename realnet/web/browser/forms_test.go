@@ -106,6 +106,24 @@ func TestFormKeepsItsAnswers(t *testing.T) {
 	ada.until("document.activeElement.value === 'next'")
 }
 
+// A form works even if the tab has no space left to keep its answers.
+func TestFormWithFullStorage(t *testing.T) {
+	tier.Slow(t)
+	c, ada := startTeam(t, 1)
+	bot := c.incidentBot(c.url)
+	ada.until(`((setItem) => (Storage.prototype.setItem = function (key, value) {
+		if (key.endsWith('/forms')) throw new DOMException('full', 'QuotaExceededError');
+		setItem.call(this, key, value);
+	}, true))(Storage.prototype.setItem)`)
+	ada.say("/incident ")
+	ada.isAt("Title")
+	ada.keys("Disk full\tH")
+	ada.click("Create")
+	bot.Receives("submit severity=high title=Disk full")
+	ada.sees("#toast", "has accepted your form")
+	ada.seesNo(".bot-form")
+}
+
 // A private reply appears where its command was typed. A menu sends only the choice that the user ends on.
 func TestPrivateReplyAndMenu(t *testing.T) {
 	tier.Slow(t)

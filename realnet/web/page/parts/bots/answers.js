@@ -18,7 +18,13 @@ const MAX_TRIGGERS = 20;
  */
 const kept = { triggers: [], drafts: [], ...JSON.parse(remembered('forms') || '{}') };
 
-const save = () => remember('forms', JSON.stringify(kept));
+function save() {
+  try {
+    remember('forms', JSON.stringify(kept));
+  } catch {
+    // The storage is full. The answers then last until a reload, and a click that was sent must not seem to have failed.
+  }
+}
 
 /**
  * isSameItem also compares dates, because IDs are reused after a restore.
