@@ -2,6 +2,7 @@ package web
 
 import (
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -231,6 +232,38 @@ func TestPublicResponseFromOutsideHasNoControls(t *testing.T) {
 		room.do(client.SlashCommand(chat.Where{Name: in}, "/deploy", ""))
 		contains(t, room.respond(0, s.ack(s.next()), `{"response_type": "in_channel", `+content+`}`), "400 not_in_channel")
 		room.do(chat.MarkPrivate{ID: room.awaitReply("Deploy *v2*?").ID, Dismiss: true})
+	}
+}
+
+// A response is warned about the arguments that it can't use, but not about those that libraries always send.
+func TestResponseWarnsOfIgnoredArguments(t *testing.T) {
+	room, b := botInOps(t, 1)
+	room.registerDeploy()
+	s := b.connect()
+	room.do(client.SlashCommand(ops, "/deploy", ""))
+	address, err := url.Parse(s.ack(s.next()).get("payload.response_url"))
+	check(t, err)
+	for _, c := range [][3]string{
+		{"a", `"metadata": {"event_type": "e"}`, "argument_ignored"},
+		{"b", `"thread_ts": "1.2"`, "argument_ignored"},
+		{"c", `"response_type": "ephemeral", "replace_original": true, "blocks": null, "metadata": {"event_type": ""}`, ""},
+	} {
+		answer, _ := sender(t, room.c, 0).request("POST", address.RequestURI(), `{"text": "`+c[0]+`", `+c[1]+`}`)
+		if got := answer.Header.Get("Parley-Warning"); got != c[2] {
+			t.Errorf("%s gets the warning %q, want %q", c[1], got, c[2])
+		}
+		room.awaitReply(c[0])
+	}
+}
+
+// A private reply appears in the thread that the bot names.
+func TestEphemeralReplyInAThread(t *testing.T) {
+	room, b := botInOps(t, 1)
+	ts := b.ok("chat.postMessage", "channel", "ops", "text", "root").get("ts")
+	b.ok("chat.postEphemeral", "channel", "ops", "user", b.ok("users.list").get("members.0.id"), "thread_ts", ts,
+		"text", "psst").has("warning", "")
+	if got, want := room.awaitReply("psst").Thread, room.lastMessage("#ops").Seq; got != want {
+		t.Errorf("the reply is in thread %d, want %d", got, want)
 	}
 }
 

@@ -196,6 +196,18 @@ func TestButtonLimits(t *testing.T) {
 		"blocks", approvalBlocks).has("warning", "parts_left_out")
 }
 
+// The message of an upload has working buttons, with or without a comment.
+func TestUploadKeepsItsButtons(t *testing.T) {
+	room, b := botInOps(t, 1)
+	s := b.connect()
+	for _, comment := range []string{"", "The plan"} {
+		b.ok("files.completeUploadExternal", "files", `[{"id":"`+b.sendsBytes("plan.txt")+`"}]`, "channel_id", "ops",
+			"initial_comment", comment, "blocks", approvalBlocks).has("warning", "")
+		room.clickLast("#ops", 0)
+		s.ack(s.next()).has("payload.type", "block_actions", "payload.message.files.0.name", "plan.txt")
+	}
+}
+
 // A bot that subscribes to reactions gets those of other users, again after a reconnection until it acknowledges them.
 func TestSocketModeReactions(t *testing.T) {
 	room, b := botInOps(t, 1)

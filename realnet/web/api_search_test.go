@@ -32,6 +32,10 @@ func TestAPISearch(t *testing.T) {
 	search("deploy", "cursor", first.get("response_metadata.next_cursor")).has(texts, "deploy privately|")
 	search("deploy", "page", "9").has(texts, "")
 
+	first = search("deploy", "sort_dir", "asc", "count", "3").has(texts, "deploy privately|deploy 0|deploy 1|", "warning", "")
+	search("deploy", "sort_dir", "asc", "count", "3", "page", "2").has(texts, "deploy 2|")
+	search("deploy", "sort_dir", "asc", "cursor", first.get("response_metadata.next_cursor")).has(texts, "deploy 2|")
+
 	references := fmt.Sprintf("in:<#%s> from:<@%s>", all.get("messages.matches.0.channel.id"), all.get("messages.matches.0.user"))
 	for _, filters := range []string{"in:#ops", "in:ops", references} {
 		search("deploy "+filters).has(texts, "deploy 2|deploy 1|deploy 0|")

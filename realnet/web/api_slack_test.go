@@ -40,21 +40,46 @@ func TestAPIDescribesTeamAndBots(t *testing.T) {
 	b.ok("bots.info", "bot", hook).has("bot.deleted", "true")
 }
 
-// A call that can't have its effect changes nothing and says why.
-func TestAPIRejectsWhatItWouldDrop(t *testing.T) {
+// A message is delivered even if Parley can't do what one of its arguments asks, and the caller is told.
+func TestAPIDeliversAndWarns(t *testing.T) {
 	room, b := botInOps(t, 1)
+	ada := b.ok("users.list").get("members.0.id")
+	ts := b.ok("chat.postMessage", "channel", "ops", "text", "old").get("ts")
+	for _, c := range [][3]string{
+		{"chat.update", `"ts": "` + ts + `", "text": "a", "file_ids": ["F1"]`, "Post a new message"},
+		{"chat.postMessage", `"text": "b", "metadata": {"event_type": "e"}`, "not stored"},
+		{"chat.postMessage", `"text": "x", "markdown_text": "c"`, "markdown_text"},
+		{"chat.postEphemeral", `"text": "psst", "user": "` + ada + `", "thread_ts": "1.2"`, "thread_ts"},
+	} {
+		contains(t, b.raw(c[0], `{"channel": "ops", `+c[1]+`}`).has("ok", "true").get("response_metadata.messages.0"), c[2])
+	}
+	room.awaitReply("psst")
+	for _, c := range [][2]string{
+		{`{"text": "d", "thread_ts": "1.2"}`, "argument_ignored"},
+		{`{"text": "e", "metadata": {"event_type": "e"}}`, "argument_ignored"},
+		{`{"text": "f", "blocks": "[{"}`, "parts_left_out"},
+		{`{"text": "*g*", "mrkdwn": false, "thread_ts": "", "metadata": {"event_type": "", "event_payload": null}}`, ""},
+	} {
+		answer, said := sender(t, room.c, 0).request("POST", room.path, c[0])
+		if got := answer.Header.Get("Parley-Warning"); said != "ok" || got != c[1] {
+			t.Errorf("%s gets %q with the warning %q, want %q", c[0], said, got, c[1])
+		}
+	}
+	room.has("#ops", "a", "b", "c", "d", "e", "f\n[left out: malformed blocks or attachments]", "`*g*`")
+	b.ok("chat.postMessage", "channel", "ops", "text", "*a*", "mrkdwn", "false").has("warning", "")
+	contains(t, room.lastMessage("#ops").Body, "`*a*`")
+	b.ok("users.info", "user", ada, "users", "U2").has("warning", "argument_ignored")
+}
+
+// A call that can have no effect says why.
+func TestAPINamesWhatIsUnsupported(t *testing.T) {
+	_, b := botInOps(t, 1)
 	for _, c := range [][4]string{
 		{"views.publish", `{}`, "unknown_method", `"views.publish"`},
-		{"chat.postMessage", `{"channel": "ops", "text": "a", "metadata": {"event_type": "b"}}`, "invalid_arguments", "metadata"},
-		{"chat.postMessage", `{"channel": "ops", "text": "a", "markdown_text": "b"}`, "markdown_text_conflict", "either"},
-		{"search.messages", `{"query": "a", "sort_dir": "asc"}`, "invalid_arguments", "newest first"},
-		{"users.info", `{"user": "U1", "users": "U2"}`, "invalid_arguments", "either"},
+		{"reactions.get", `{"file": "F1"}`, "invalid_arguments", "channel and timestamp"},
 	} {
 		contains(t, b.raw(c[0], c[1]).has("error", c[2]).get("response_metadata.messages.0"), c[3])
 	}
-	contains(t, b.want(http.StatusBadRequest, "POST", room.path, `{"text": "a", "thread_ts": "1.2"}`), "invalid_payload: ", "thread_ts")
-	b.ok("chat.postMessage", "channel", "ops", "text", "*a*", "mrkdwn", "false").has("warning", "")
-	room.has("#ops", "`*a*`")
 }
 
 // A user has the time zone of their profile, or else UTC.
@@ -188,7 +213,7 @@ func TestUploadsAndWebhooksWarn(t *testing.T) {
 	files := `[{"id":"` + b.sendsBytes("a.log") + `"}]`
 	b.ok(method, "files", files, "blocks", "[]").has("warning", "")
 	b.ok(method, "files", files, "markdown_text", "see").has("warning", "argument_ignored")
-	b.fails("invalid_arguments", method, "files", files, "channel_id", "ops", "channels", "@ada")
+	b.ok(method, "files", files, "channel_id", "ops", "channels", "@ada").has("warning", "argument_ignored")
 	for size, want := range map[int]string{10: "", 30_000: "message_truncated"} {
 		answer, _ := sender(t, room.c, 0).request("POST", room.path, `{"text": "`+strings.Repeat("x", size)+`"}`)
 		if got := answer.Header.Get("Parley-Warning"); got != want {

@@ -230,9 +230,7 @@ func (c *apiCall) run(method string, body []byte) (object, error) {
 			return nil, err
 		}
 	}
-	if err := c.checkArguments(apiMethods[method]); err != nil {
-		return nil, err
-	}
+	c.warnOfIgnoredArguments(apiMethods[method].supportedArgs)
 	answer, err := apiMethods[method].run(c)
 	if err == nil {
 		c.addWarnings(answer)

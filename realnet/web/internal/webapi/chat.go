@@ -225,13 +225,27 @@ func (c *apiCall) ephemeralRecipient() (reply chat.Respond, from string, err err
 	if in.Partner == 0 {
 		from = in.Name
 	}
-	var root chat.Message
-	if thread := c.args["thread_ts"]; thread != "" && c.hasPrivateItems {
-		root, err = c.threadRoot(in, thread)
-	} else if thread != "" {
-		c.warn("argument_ignored", "Parley ignores the argument thread_ts here until the cluster is upgraded")
+	thread, err := c.threadOfPrivateReply(in)
+	return chat.Respond{User: to.UID, In: in.ID, Thread: thread}, from, err
+}
+
+// threadOfPrivateReply returns the thread that the argument thread_ts names. It returns 0 with a warning if that can't be
+// used, so that the user still gets the reply.
+func (c *apiCall) threadOfPrivateReply(in apiChannel) (uint64, error) {
+	if c.args["thread_ts"] == "" {
+		return 0, nil
 	}
-	return chat.Respond{User: to.UID, In: in.ID, Thread: root.Seq}, from, err
+	if !c.hasPrivateItems {
+		c.warn("argument_ignored", "thread_ts is ignored until the cluster is upgraded")
+		return 0, nil
+	}
+	if in.Member {
+		if root, err := c.threadRoot(in, c.args["thread_ts"]); !isPermanent(err) {
+			return root.Seq, err
+		}
+	}
+	c.warn("argument_ignored", "thread_ts is ignored, because the bot can read no such message in this conversation")
+	return 0, nil
 }
 
 // writableChannel finds a conversation that is not archived, and of which the bot is a member.
@@ -352,6 +366,10 @@ func (c *apiCall) deleteMessage() (object, error) {
 // targetItem finds the message that a reaction or pin method refers to. It is like targetMessage, but those methods use
 // other argument and error names.
 func (c *apiCall) targetItem() (apiChannel, chat.Message, error) {
+	if c.args["timestamp"] == "" && (isSet(c.args["file"]) || isSet(c.args["file_comment"])) {
+		return apiChannel{}, chat.Message{},
+			slackError("invalid_arguments", "only messages have reactions and pins. Pass channel and timestamp")
+	}
 	in, m, err := c.targetMessage("timestamp")
 	if _, _, wellFormed := parseTS(c.args["timestamp"]); !wellFormed {
 		err = remapError(err, "message_not_found", "bad_timestamp")

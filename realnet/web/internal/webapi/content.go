@@ -74,7 +74,8 @@ func (c *apiCall) restoreMentions(stored string) string {
 }
 
 // controlMethods lists the methods whose messages can have buttons. The others list them as left out.
-var controlMethods = []string{"chat.postMessage", "chat.postEphemeral", "chat.update", responseMethod}
+var controlMethods = []string{"chat.postMessage", "chat.postEphemeral", "chat.update", "files.completeUploadExternal",
+	responseMethod}
 
 // convertContent converts the message content in args to Parley's text format. Whether mentions are enabled is taken
 // from the call's own arguments.
@@ -107,7 +108,7 @@ func (c *apiCall) convertContent(args apiArguments) (text slack.Post, err error)
 		c.warn(partsLeftOut, "Parley cannot show: "+strings.Join(text.LeftOut, ", "))
 	}
 	if args["markdown_text"] != "" && (args["text"] != "" || isSet(args["blocks"])) {
-		return text, slackError("markdown_text_conflict", "pass either markdown_text, or text and blocks")
+		c.warn("markdown_text_conflict", "text and blocks are ignored when markdown_text is set")
 	}
 	if err != nil || ids.isEmpty() {
 		return text, err

@@ -136,7 +136,7 @@ func (c *apiCall) completeUpload() (object, error) {
 	}
 	if one, list := c.args["channel_id"], c.args["channels"]; one != "" && one != list &&
 		!isHarmless("channels", list) {
-		return nil, slackError("invalid_arguments", "pass either channel_id or channels")
+		c.warn("argument_ignored", "channels is ignored when channel_id is set")
 	}
 	files, err := c.findUploads(named)
 	if channels := cmp.Or(c.args["channel_id"], c.args["channels"]); channels != "" {

@@ -36,9 +36,9 @@ func (e payloadError) Error() string { return string(e) }
 const (
 	errUnmarkedUTF16 payloadError = "it contains NUL bytes. Send UTF-8, or declare the charset of UTF-16"
 	errMalformedList payloadError = "blocks or attachments is not valid JSON"
-	errHookThread    payloadError = "a webhook cannot reply in a thread. Remove thread_ts, or call chat.postMessage as a bot"
-	errHookMetadata  payloadError = noMetadata
 )
+
+const malformedList = "malformed blocks or attachments"
 
 // payload is the JSON body of a webhook post. It omits username and icons, because a message always shows the name of
 // the bot or webhook.
@@ -58,23 +58,12 @@ type payload struct {
 type hookMessage struct {
 	to   string // the conversation that the payload names, if any; used only for bots
 	text slack.Post
+	// hasIgnoredField is set if the payload has a thread or metadata, which a webhook's message can't have.
+	hasIgnoredField bool
 
 	// These are set only for a service's event. See hookformat.Message.
 	details string
 	change  hookformat.Change
-}
-
-// check rejects a Slack message of which a part would be lost.
-func (p payload) check() error {
-	switch {
-	case slack.IsMalformed(p.Blocks), slack.IsMalformed(p.Attachments):
-		return errMalformedList
-	case isSet(string(p.Thread)):
-		return errHookThread
-	case hasEventMetadata(string(p.Metadata)):
-		return errHookMetadata
-	}
-	return nil
 }
 
 // readPayload converts a Slack message or, if the body has no such content, an event in a service's own format. The
@@ -100,20 +89,29 @@ func readPayload(header http.Header, body []byte, names slack.Names) (hookMessag
 	mentionsOff := turnsMentionsOff(string(p.LinkNames), string(p.Parse))
 	p.IsUnformatted = isOff(string(p.Mrkdwn))
 	m := hookMessage{to: conversationOf(channel), text: postOf(p.Content, mentionsOff, names)}
-	if m.text.Text != "" || p.source == nil {
-		if err := p.check(); err != nil {
-			return hookMessage{}, err
-		}
+	m.hasIgnoredField = isSet(string(p.Thread)) || hasMetadata(string(p.Metadata))
+	isMalformed := slack.IsMalformed(p.Blocks) || slack.IsMalformed(p.Attachments)
+	if isMalformed && m.text.Text != "" { // few senders read warnings, so tell the readers too
+		m.text.LeftOut = append(m.text.LeftOut, malformedList)
+		m.text.Text += "\n[left out: " + malformedList + "]"
+	}
+	if m.text.Text != "" {
 		return m, nil
 	}
-	event, err := hookformat.Convert(header, p.source)
-	if errors.Is(err, hookformat.ErrUnknownFormat) {
-		return m, nil
+	event := hookformat.Message{}
+	err := hookformat.ErrUnknownFormat
+	if p.source != nil {
+		event, err = hookformat.Convert(header, p.source)
 	}
-	if err != nil {
+	switch isUnknown := errors.Is(err, hookformat.ErrUnknownFormat); {
+	case isUnknown && isMalformed:
+		return hookMessage{}, errMalformedList
+	case isUnknown:
+		return m, nil
+	case err != nil:
 		return hookMessage{}, err
 	}
-	return hookMessage{m.to, event.Post, event.Details, event.Change}, nil
+	return hookMessage{to: m.to, text: event.Post, details: event.Details, change: event.Change}, nil
 }
 
 // toUTF8 decodes data from the charset that its byte-order mark or else contentType declares. Without either, data is

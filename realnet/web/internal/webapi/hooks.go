@@ -20,7 +20,6 @@ import (
 	"parley/core/chat"
 	"parley/core/replica"
 	"parley/internal/sys/bounded"
-	"parley/realnet/slack"
 	"parley/realnet/trust"
 	"parley/realnet/web/internal/hookformat"
 	"parley/realnet/web/internal/httpbase"
@@ -205,7 +204,7 @@ func (a *API) handleHookPost(r *http.Request, body []byte) hookResponse {
 	}
 	answer.to = to
 	if answer.status == http.StatusOK {
-		answer.warning = warningFor(text, wasLong, ids)
+		answer.warning = warningFor(m, wasLong, ids)
 		if a.cfg.Gateway.ExplainMissedMentions(ctx, post.Hash, postedIn, post.Body) != "" {
 			answer.warning = strings.TrimPrefix(answer.warning+","+mentionMissed, ",")
 		}
@@ -222,15 +221,18 @@ func (a *API) lookUpForHook(ctx context.Context, ids *slackIDs) error {
 }
 
 // warningFor returns the comma-separated Web API warning codes for a post.
-func warningFor(text slack.Post, wasLong bool, ids slackIDs) string {
+func warningFor(m hookMessage, wasLong bool, ids slackIDs) string {
 	var words []string
+	if m.hasIgnoredField {
+		words = append(words, "argument_ignored")
+	}
 	if wasLong {
 		words = append(words, messageTruncated)
 	}
 	if ids.unknownGroupID() != "" {
 		words = append(words, noSuchSubteam)
 	}
-	if len(text.LeftOut) > 0 {
+	if len(m.text.LeftOut) > 0 {
 		words = append(words, partsLeftOut)
 	}
 	return strings.Join(words, ",")

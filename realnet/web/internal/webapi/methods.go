@@ -13,7 +13,7 @@ import (
 // apiMethod is a method of the Web API.
 type apiMethod struct {
 	run           handler
-	supportedArgs string // space-separated; see checkArguments for the others
+	supportedArgs string // space-separated; any other argument causes a warning unless it is harmless
 }
 
 type handler func(*apiCall) (object, error)
@@ -111,6 +111,9 @@ func keyword(value string) string {
 // isHarmless reports whether an unsupported argument can be ignored without a warning, because the caller wouldn't miss
 // its effect. TestEveryArgumentOfSlack gives the reason for each.
 func isHarmless(name, value string) bool {
+	if name == "metadata" {
+		return !hasMetadata(value)
+	}
 	value = keyword(value)
 	switch name {
 	case "token", "client_msg_id": // accepted by every method
@@ -135,51 +138,42 @@ func isSet(value string) bool {
 	return !slices.Contains([]string{"", "false", "0", "null", "[]", "{}"}, keyword(value))
 }
 
-const noMetadata = "Parley does not store metadata. Remove it, and keep the data in a button's value or under the message's ts"
-
-// unsupportedArguments explains the arguments of Slack's methods whose effect a caller would miss. The key is a method and
-// an argument.
-var unsupportedArguments = map[[2]string]string{
-	{"chat.update", "file_ids"}:                        "an update cannot change a message's files. Post a new message",
-	{"chat.update", "reply_broadcast"}:                 "a reply can be broadcast only when it is posted",
-	{"reactions.get", "file"}:                          "only messages have reactions. Pass channel and timestamp",
-	{"reactions.get", "file_comment"}:                  "only messages have reactions. Pass channel and timestamp",
-	{"reactions.remove", "file"}:                       "only messages have reactions. Pass channel and timestamp",
-	{"reactions.remove", "file_comment"}:               "only messages have reactions. Pass channel and timestamp",
-	{"usergroups.users.update", "additional_channels"}: "user groups have no rooms. Call conversations.invite",
-	{"usergroups.users.update", "is_shared"}:           "user groups cannot be shared",
-	{"users.conversations", "exclude_muted"}:           "the list always includes muted conversations",
-	{"emoji.list", "include_categories"}:               "only custom emoji can be listed",
-}
-
-// hasEventMetadata reports whether the metadata argument contains data that a program would read back, as opposed to
-// previews.
-func hasEventMetadata(value string) bool {
-	var metadata struct {
-		Type string `json:"event_type"`
+// hasMetadata reports whether the metadata argument contains anything. slack-go always sends an object, with empty fields.
+func hasMetadata(value string) bool {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal([]byte(value), &fields) != nil {
+		return isSet(value)
 	}
-	return json.Unmarshal([]byte(value), &metadata) == nil && metadata.Type != ""
+	for _, field := range fields {
+		if isSet(strings.Trim(string(field), `"`)) {
+			return true
+		}
+	}
+	return false
 }
 
-// checkArguments rejects a call that asks for something that Parley can't do. It only warns about cosmetic arguments, and
-// about unknown ones, which Slack ignores too.
-func (c *apiCall) checkArguments(m apiMethod) error {
-	takes := strings.Fields(m.supportedArgs)
+// whyIgnored explains the unsupported arguments whose effect a caller may miss.
+var whyIgnored = map[string]string{
+	"metadata":            "it is not stored. Keep the data in a button's value or under the message's ts",
+	"file_ids":            "a message's files cannot be changed. Post a new message",
+	"reply_broadcast":     "only a new public reply can be broadcast",
+	"additional_channels": "user groups have no rooms. Call conversations.invite",
+	"is_shared":           "user groups cannot be shared",
+	"exclude_muted":       "the list always includes muted conversations",
+	"include_categories":  "only custom emoji can be listed",
+}
+
+// warnOfIgnoredArguments doesn't reject the call, because people would lose a message that they are waiting for.
+func (c *apiCall) warnOfIgnoredArguments(supportedArgs string) {
+	takes := strings.Fields(supportedArgs)
 	for _, name := range slices.Sorted(maps.Keys(c.args)) {
-		if why := unsupportedArguments[[2]string{c.method, name}]; why != "" && isSet(c.args[name]) {
-			return slackError("invalid_arguments", fmt.Sprintf("%s is not supported: %s", name, why))
-		}
-		storesMetadata := slices.Contains([]string{"chat.postMessage", "chat.update", "chat.scheduleMessage"}, c.method)
-		if name == "metadata" && storesMetadata && hasEventMetadata(c.args[name]) {
-			return slackError("invalid_arguments", noMetadata)
-		}
 		wantsPlainText := name == "parse" && keyword(c.args[name]) == "full" // Parley still interprets markup
-		works := m.supportedArgs == anyArgument || (slices.Contains(takes, name) && !wantsPlainText)
+		works := supportedArgs == anyArgument || (slices.Contains(takes, name) && !wantsPlainText)
 		if !works && !isHarmless(name, c.args[name]) {
-			c.warn("argument_ignored", fmt.Sprintf("Parley ignores the argument %.40q here", name))
+			detail := fmt.Sprintf("Parley ignores the argument %.40q here: %s", name, whyIgnored[name])
+			c.warn("argument_ignored", strings.TrimSuffix(detail, ": "))
 		}
 	}
-	return nil
 }
 
 // warning tells the caller that a call succeeded but didn't do everything that was requested.

@@ -11,9 +11,8 @@ import (
 	"parley/realnet/slack"
 )
 
-// slackArguments has all arguments in Slack's reference for each method, but for the token. Those with a - are
-// rejected, those with a ! get a warning, and those with a ? are ignored for a reason in whyHarmless. The others work,
-// which package web tests.
+// slackArguments has all arguments in Slack's reference for each method, but for the token. Those with a ! get a
+// warning, and those with a ? are ignored for a reason in whyHarmless. The others work, which package web tests.
 var slackArguments = map[string]string{
 	"apps.connections.open": "",
 	"api.test":              "error",
@@ -22,30 +21,30 @@ var slackArguments = map[string]string{
 	"team.info":             "team domain",
 
 	"chat.postMessage": `channel text markdown_text blocks attachments thread_ts reply_broadcast !icon_emoji !icon_url
-		!username -metadata={"event_type":"a"} !metadata={"entities":[1]} mrkdwn=false link_names=0 !parse=full parse=none ?as_user
+		!username !metadata={"event_type":"a"} !metadata={"entities":[1]} mrkdwn=false link_names=0 !parse=full parse=none ?as_user
 		?current_draft_last_updated_ts ?unfurl_app_links ?unfurl_links ?unfurl_media`,
 	"chat.postEphemeral": `channel user text markdown_text blocks attachments thread_ts !icon_emoji !icon_url !username
 		!metadata link_names=0 !parse=full parse=none ?as_user`,
-	"chat.update": `channel ts text markdown_text blocks attachments !unfurled_attachments -metadata={"event_type":"a"}
-		-reply_broadcast -file_ids link_names=0 !parse=full parse=client ?as_user`,
+	"chat.update": `channel ts text markdown_text blocks attachments !unfurled_attachments !metadata={"event_type":"a"}
+		!reply_broadcast !file_ids link_names=0 !parse=full parse=client ?as_user`,
 	"chat.delete":       "channel ts ?as_user",
 	"chat.getPermalink": "channel message_ts",
 	"reactions.add":     "channel name timestamp",
-	"reactions.remove":  "channel name timestamp -file -file_comment",
-	"reactions.get":     "channel timestamp full -file -file_comment",
+	"reactions.remove":  "channel name timestamp !file !file_comment",
+	"reactions.get":     "channel timestamp full !file !file_comment",
 	"pins.list":         "channel",
 	"pins.add":          "channel timestamp",
 	"pins.remove":       "channel timestamp",
 
 	"chat.scheduleMessage": `channel post_at text markdown_text blocks attachments thread_ts reply_broadcast
-		-metadata={"event_type":"a"} link_names=0 !parse=full parse=none ?as_user ?unfurl_links ?unfurl_media`,
+		!metadata={"event_type":"a"} link_names=0 !parse=full parse=none ?as_user ?unfurl_links ?unfurl_media`,
 	"chat.scheduledMessages.list": "channel cursor latest limit oldest ?team_id",
 	"chat.deleteScheduledMessage": "channel scheduled_message_id ?as_user",
 
 	"usergroups.list":         "include_users ?include_count ?include_disabled ?team_id",
 	"usergroups.users.list":   "usergroup ?include_disabled ?team_id",
-	"usergroups.users.update": "usergroup users ?include_count -additional_channels -is_shared ?team_id",
-	"emoji.list":              "-include_categories",
+	"usergroups.users.update": "usergroup users ?include_count !additional_channels !is_shared ?team_id",
+	"emoji.list":              "!include_categories",
 
 	"conversations.archive":  "channel",
 	"conversations.create":   "name is_private ?team_id",
@@ -60,7 +59,7 @@ var slackArguments = map[string]string{
 	"conversations.replies":  "channel ts cursor inclusive latest limit oldest ?include_all_metadata",
 	"conversations.setTopic": "channel topic",
 
-	"users.conversations": "user cursor exclude_archived limit types -exclude_muted ?team_id",
+	"users.conversations": "user cursor exclude_archived limit types !exclude_muted ?team_id",
 	"users.info":          "user users ?include_locale",
 	"users.list":          "cursor limit ?include_locale ?team_id",
 	"users.lookupByEmail": "email",
@@ -100,7 +99,7 @@ var whyHarmless = map[string]string{
 	"current_draft_last_updated_ts": "bots have no drafts",
 }
 
-// Each argument of each method works, or is rejected, or gets a warning, or is ignored for a reason.
+// Each argument of each method works, or gets a warning, or is ignored for a reason.
 func TestEveryArgumentOfSlack(t *testing.T) {
 	for name, method := range apiMethods {
 		arguments, listed := slackArguments[name]
@@ -111,14 +110,10 @@ func TestEveryArgumentOfSlack(t *testing.T) {
 			continue
 		}
 		for marked := range strings.FieldsSeq(arguments + " !of_next_year") {
-			argument, value, _ := strings.Cut(strings.TrimLeft(marked, "-!?"), "=")
+			argument, value, _ := strings.Cut(strings.TrimLeft(marked, "!?"), "=")
 			c := &apiCall{method: name, args: apiArguments{argument: cmp.Or(value, "true")}}
 			answer := object{}
-			if err := c.checkArguments(method); (err != nil) != (marked[0] == '-') {
-				t.Errorf("%s, %s: the error is %v", name, marked, err)
-			} else if err != nil {
-				continue
-			}
+			c.warnOfIgnoredArguments(method.supportedArgs)
 			c.addWarnings(answer)
 			warned := answer["warning"] != nil
 			ignored := !warned && !slices.Contains(strings.Fields(method.supportedArgs), argument)

@@ -23,6 +23,7 @@ const (
 	responseLifetime = 30 * time.Minute
 	// responseMethod names responses in idempotency keys and in a bot's last error.
 	responseMethod = "response_url"
+	responseArgs   = "response_type replace_original delete_original thread_ts reply_broadcast" + contentArgs + parsingArgs
 )
 
 // responseOrigin identifies where an interaction happened, which limits what a response can affect.
@@ -139,6 +140,7 @@ func (c *response) place() chat.ConversationID {
 func (c *response) user() chat.UID { return chat.UID(c.ids.Number(c.origin.User)) }
 
 func (c *response) respond() error {
+	c.warnOfIgnoredArguments(responseArgs)
 	c.args["channel"] = c.origin.Channel
 	c.args["ts"] = c.origin.Message
 	item, err := c.originalReply()
@@ -230,14 +232,13 @@ func (c *response) truncatedContent() (body string, _ chat.Blocks, _ error) {
 
 func (c *response) postReply() error {
 	reply := chat.Respond{User: c.user(), In: c.place(), Thread: c.origin.Thread, Trigger: c.origin.Interaction}
-	if thread := c.args["thread_ts"]; thread != "" && reply.In != 0 && !c.origin.IsHidden {
-		in, err := c.findChannel(c.origin.Channel)
-		if err == nil && in.Member {
-			root, _ := c.threadRoot(in, thread) // if that fails, the reply still appears where the user acted
-			reply.Thread = cmp.Or(root.Seq, reply.Thread)
-		}
+	var in apiChannel
+	if c.args["thread_ts"] != "" && !c.origin.IsHidden {
+		in, _ = c.findChannel(c.origin.Channel) // if that fails, the reply appears where the user acted
 	}
-	_, err := c.postPrivately(reply, c.origin.Name, nil)
+	thread, err := c.threadOfPrivateReply(in)
+	reply.Thread = cmp.Or(thread, reply.Thread)
+	_, err = c.postPrivately(reply, c.origin.Name, err)
 	return err
 }
 

@@ -6,6 +6,7 @@ package webapi
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +43,11 @@ func (c *apiCall) searchMessages() (object, error) {
 		return nil, err
 	}
 	skipped := (s.number - 1) * s.limit
-	hits, next, err := c.findMatches(s.Search, skipped+s.limit)
+	find := c.findMatches
+	if keyword(c.args["sort_dir"]) == "asc" {
+		find = c.findOldestFirst
+	}
+	hits, next, err := find(s.Search, skipped+s.limit)
 	if err != nil {
 		return nil, err
 	}
@@ -78,11 +83,8 @@ func (c *apiCall) parseSearch() (s searchRequest, err error) {
 	if s.number == 0 || cursor != "" {
 		s.number = 1
 	}
-	if keyword(c.args["sort_dir"]) == "asc" {
-		return s, slackError("invalid_arguments", "sort_dir=asc is not supported: matches are always sorted newest first")
-	}
 	if keyword(c.args["sort"]) == "score" { // Slack's default
-		c.warn("argument_ignored", "matches are always sorted newest first")
+		c.warn("argument_ignored", "matches are always sorted by time")
 	}
 	if s.Search, err = c.parseQuery(c.args["query"]); err != nil {
 		return s, err
@@ -143,6 +145,23 @@ func (c *apiCall) findMatches(q replica.Search, n int) (hits []replica.Hit, next
 		}
 	}
 	return hits, fmt.Sprint(q.Before), nil
+}
+
+// findOldestFirst is like findMatches, but reverses the newest maxSearchDepth matches. A position is the number of
+// matches that precede it.
+func (c *apiCall) findOldestFirst(q replica.Search, n int) (hits []replica.Hit, next string, _ error) {
+	skipped := int(min(q.Before, maxSearchDepth))
+	q.Before = 0
+	hits, older, err := c.findMatches(q, maxSearchDepth)
+	if older != "" {
+		c.warn("search_incomplete",
+			fmt.Sprintf("sort_dir=asc covers only the newest %d matches. Add before: to the query for older ones", len(hits)))
+	}
+	slices.Reverse(hits)
+	if hits = hits[min(skipped, len(hits)):]; len(hits) > n {
+		return hits[:n], fmt.Sprint(skipped + n), err
+	}
+	return hits, "", err
 }
 
 func (c *apiCall) formatMatches(hits []replica.Hit) ([]searchMatch, error) {

@@ -114,7 +114,7 @@ func (c *apiCall) userInfo() (object, error) {
 	ids := listArgument(c.args["users"])
 	if c.args["user"] != "" || len(ids) == 0 {
 		if len(ids) > 0 {
-			return nil, slackError("invalid_arguments", "pass either user or users")
+			c.warn("argument_ignored", "users is ignored when user is set")
 		}
 		p, err := c.findAccount(c.args["user"])
 		return object{"user": c.formatUser(p)}, err
