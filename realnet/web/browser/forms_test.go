@@ -106,6 +106,26 @@ func TestFormKeepsItsAnswers(t *testing.T) {
 	ada.until("document.activeElement.value === 'next'")
 }
 
+// An unfinished form can be continued after its user has left the room that it came from.
+func TestFormOutlivesItsRoom(t *testing.T) {
+	tier.Slow(t)
+	c, ada := startTeam(t, 1)
+	c.incidentBot(c.url)
+	ada.say("/incident ")
+	ada.isAt("Title")
+	ada.keys("keep me" + kb.Escape)
+	ada.sees(".private", "Unfinished form")
+	other := c.person(chat.Login{Name: "ada"})
+	other.do(chat.ChangeRoom{Op: chat.CreateRoom, Room: chat.Where{Name: "#ops"}})
+	ada.openConversation("#ops")
+	ada.seesNo(".private")
+	other.do(chat.ChangeRoom{Op: chat.LeaveRoom, Room: chat.Where{Name: chat.General}})
+	ada.until("!texts('#sidebar a').some((text) => text.includes('general'))")
+	ada.say("hello")
+	ada.click("Continue")
+	ada.until("document.activeElement.value === 'keep me'")
+}
+
 // A form works even if the tab has no space left to keep its answers.
 func TestFormWithFullStorage(t *testing.T) {
 	tier.Slow(t)

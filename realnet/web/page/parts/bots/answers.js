@@ -22,7 +22,7 @@ function save() {
   try {
     remember('forms', JSON.stringify(kept));
   } catch {
-    // The storage is full. The answers then last until a reload, and a click that was sent must not seem to have failed.
+    // A full storage must not make a click seem to have failed. The answers then last until a reload.
   }
 }
 

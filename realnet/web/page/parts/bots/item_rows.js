@@ -6,6 +6,7 @@
 /** @import { Item } from './items.js' */
 import { button, el, fill, speak, toast } from '../../lib/dom.js';
 import { emit, on, state } from '../../lib/state.js';
+import { joined } from '../../chat/conversations.js';
 import { REMINDER_AUTHOR, authorOf, avatarOf, labelOf } from '../../chat/people.js';
 import { linkToThread } from '../../chat/places.js';
 import { isPresent } from '../../chat/presence.js';
@@ -40,7 +41,9 @@ const isUnread = (item) => item.kind === 'PRIVATE_KIND_NOTICE' && !item.seen;
  */
 function placeIn(view, item) {
   const { root, span } = view;
-  if (item.conversation && item.conversation !== view.conversation.id) return -1;
+  // A form outlives its conversation, and can then be continued from any other.
+  const isAnywhere = item.form && !joined().some(({ id }) => id === item.conversation);
+  if (!isAnywhere && item.conversation !== view.conversation.id) return -1;
   const end = view.hasEnd() ? Infinity : -1;
   if (item.form) return !root || root === item.thread ? end : -1;
   const isLoaded = (item.after >= span.from || span.from <= view.first()) && (item.after <= span.to || view.hasEnd());
