@@ -25,7 +25,9 @@ import (
 // A server that reaches a peer, and has no link from it, says so after a while and until there is one.
 func TestOneWayLinkIsAWarning(t *testing.T) {
 	t.Parallel()
-	birth := must(serverdir.NewBirth("test", []serverdir.Member{{1, "192.0.2.1:2056"}, {2, "192.0.2.2:2056"}, {3, "192.0.2.3:2056"}},
+	birth := must(serverdir.NewBirth("test", []serverdir.Member{
+		{ID: 1, Address: "192.0.2.1:2056"}, {ID: 2, Address: "192.0.2.2:2056"}, {ID: 3, Address: "192.0.2.3:2056"},
+	},
 		chat.DefaultSettings()))
 	s := newServer(ServerConfig{Logger: slog.New(slog.DiscardHandler)}, &serverdir.Home{Birth: birth, ID: 1})
 	s.listener = testport.Listen(t)
@@ -79,7 +81,7 @@ func TestOwnNameIsLoopback(t *testing.T) {
 // When all servers move, one may get the old address of another.
 func TestMoveToOldAddressOfPeer(t *testing.T) {
 	t.Parallel()
-	h := serverdir.Home{Members: []serverdir.Member{{1, "a.test:1"}, {2, "b.test:1"}}, ID: 1}
+	h := serverdir.Home{Members: []serverdir.Member{{ID: 1, Address: "a.test:1"}, {ID: 2, Address: "b.test:1"}}, ID: 1}
 	if err := h.MayMoveTo("B.test.:1", false); err == nil || !strings.Contains(err.Error(), "add --peer") {
 		t.Errorf("without --peer: %v", err)
 	}
@@ -130,7 +132,7 @@ func TestRestartDuringADNSOutage(t *testing.T) {
 	var members []serverdir.Member
 	for id := raft.ID(1); id <= 3; id++ {
 		_, port, _ := net.SplitHostPort(testport.FreeAddress(t))
-		members = append(members, serverdir.Member{id, serverdir.NodeName(id) + ".test:" + port})
+		members = append(members, serverdir.Member{ID: id, Address: serverdir.NodeName(id) + ".test:" + port})
 	}
 	birth, err := serverdir.NewBirth("test", members, chat.DefaultSettings())
 	if err != nil {

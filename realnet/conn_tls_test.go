@@ -69,8 +69,9 @@ func dialClear(address string) (*grpc.ClientConn, error) {
 func newPair(t *testing.T, insecure bool) *pair {
 	p := &pair{T: t, port: testport.Listen(t)}
 	own := testport.Listen(t)
-	p.birth = must(serverdir.NewBirth("test", []serverdir.Member{{1, testport.AsRemote(own.Addr().String())},
-		{2, testport.AsRemote(p.port.Addr().String())}}, chat.DefaultSettings()))
+	p.birth = must(serverdir.NewBirth("test", []serverdir.Member{
+		{ID: 1, Address: testport.AsRemote(own.Addr().String())},
+		{ID: 2, Address: testport.AsRemote(p.port.Addr().String())}}, chat.DefaultSettings()))
 	p.n2 = certificate(p.birth, 2)
 	p.cfg = ServerConfig{Dir: filepath.Join(t.TempDir(), "n1"), Insecure: insecure,
 		Logger: slog.New(slog.DiscardHandler)}

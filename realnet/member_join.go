@@ -84,7 +84,7 @@ func requestJoin(
 		case err == nil:
 			return reply, nil
 		case answer.Code() == codes.FailedPrecondition:
-			return nil, &operator.ChangeRejectedError{answer.Message()}
+			return nil, &operator.ChangeRejectedError{Reason: answer.Message()}
 		case ctx.Err() != nil:
 			troubles[i] = cmp.Or(troubles[i], fmt.Errorf("  %s: no response: %w", t.Servers[i], ctx.Err()))
 		case called:

@@ -27,7 +27,7 @@ import (
 func survivor(t *testing.T) (cfg ServerConfig, h *serverdir.Home, n2 ed25519.PrivateKey) {
 	var members []serverdir.Member
 	for id := range raft.ID(3) {
-		members = append(members, serverdir.Member{id + 1, testport.FreeAddress(t)})
+		members = append(members, serverdir.Member{ID: id + 1, Address: testport.FreeAddress(t)})
 	}
 	birth, err := serverdir.NewBirth("test", members, chat.DefaultSettings())
 	if err != nil {

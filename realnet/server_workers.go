@@ -73,7 +73,7 @@ func (h mailHost) DialMember(id raft.ID) (*grpc.ClientConn, error) {
 func (h mailHost) Operate(ctx context.Context, cmd chat.Command) error {
 	r, err := h.server.queryUntilFinal(ctx, replica.Operate{Command: cmd})
 	if err == nil && r.Code != "" {
-		return &operator.RejectedError{chat.Code(r.Code)}
+		return &operator.RejectedError{Code: chat.Code(r.Code)}
 	}
 	return err
 }
