@@ -32,7 +32,7 @@ type Alert struct {
 	Seq          uint64
 	Root         uint64 // sequence number of the thread's root; 0 if not a thread reply
 	Author       UID
-	Reasons      NotifyReasons
+	Reasons      Reasons
 }
 
 // The maximum number of pending push notifications per account, and per conversation or thread. A notification shows
@@ -128,7 +128,7 @@ func (ns *Notifications) createAlerts(msg *Message, out *Outcome) {
 	var accounts []UID
 	for _, v := range ns.subscribersIn(msg.Conversation) {
 		f := thread.follower(v.viewer.uid)
-		alert.Reasons = NotifyReasons{
+		alert.Reasons = Reasons{
 			InRoom: v.isNamedRoom(), Mentioned: v.isMentioned(msg, ns.s.level, out.Mentions),
 			Followed: f != nil && !f.stopped, InThread: msg.Placement == InThread,
 		}

@@ -214,8 +214,8 @@ const (
 // IsValid reports whether l is a valid level.
 func (l NotifyLevel) IsValid() bool { return l <= NotifyNothing }
 
-// NotifyReasons holds the facts about a message and its reader that determine whether it notifies.
-type NotifyReasons struct {
+// Reasons holds the facts about a message and its reader that determine whether it notifies.
+type Reasons struct {
 	InRoom    bool // false in a direct conversation or group DM
 	Mentioned bool // a server warning counts as a mention
 	Followed  bool // the message is a reply in a thread that the reader follows
@@ -224,7 +224,7 @@ type NotifyReasons struct {
 
 // Notifies reports whether a message triggers a notification at this notification level. The caller must already have
 // excluded the reader's own messages, notices and blocked authors.
-func (l NotifyLevel) Notifies(r NotifyReasons) bool {
+func (l NotifyLevel) Notifies(r Reasons) bool {
 	everything := l == NotifyEverything || (l == NotifyDefault && !r.InRoom)
 	concernsReader := r.Mentioned || r.Followed
 	return l != NotifyNothing && (concernsReader || (everything && !r.InThread))
@@ -315,7 +315,7 @@ func (ns *Notifications) Badge(uid UID) (n uint64) {
 	a := ns.s.byUID(uid)
 	add := func(v view) {
 		switch level, mark := a.notifyLevel(v.thread.id), ns.s.readMarkerOf(v); {
-		case level.Notifies(NotifyReasons{InRoom: v.isNamedRoom()}):
+		case level.Notifies(Reasons{InRoom: v.isNamedRoom()}):
 			// The first count omits thread replies, so use the number of mentions if that is higher.
 			n += max(mark.unreadCount(v.thread.last)-v.thread.unreadReplies(mark), mark.mentions.countAfter(mark.lastReadSeq))
 		case level != NotifyNothing:

@@ -102,7 +102,7 @@ func (f *UnreadState) BadgeOf(c *chat.Summary, level chat.NotifyLevel, seen Repl
 		s.Unread += replies
 	}
 	s.Here = messages+outside > 0 || s.Added
-	everyMessageNotifies := level.Notifies(chat.NotifyReasons{InRoom: isRoom})
+	everyMessageNotifies := level.Notifies(chat.Reasons{InRoom: isRoom})
 	s.Personal = !s.Muted && (s.Mentions+s.Threads > 0 || (everyMessageNotifies && messages > 0))
 	return s
 }

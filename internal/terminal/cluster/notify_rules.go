@@ -61,7 +61,7 @@ func (n NotifyRules) SilentAt(now time.Time) bool {
 
 // Notifies reports whether an event that arrives at the given time should trigger a notification.
 func (n NotifyRules) Notifies(e *event.Event, now time.Time) bool {
-	return mayNotify(e) && !n.SilentAt(now) && n.Level(e.Conversation).Notifies(chat.NotifyReasons{
+	return mayNotify(e) && !n.SilentAt(now) && n.Level(e.Conversation).Notifies(chat.Reasons{
 		InRoom: chat.IsRoom(e.Peer()), Mentioned: mentionsReader(e), Followed: e.Followed,
 		InThread: e.Placement == chat.InThread,
 	})

@@ -255,6 +255,7 @@ var messagesChapter = chapter{"messages", storyOpening + `
 	bob remove: #ops 3 => 77
 	ada remove: #ops last => 64
 	ada remove: #ops 5
+	bob send: #ops --thread 2 a reply that stays
 	bob history: #ops
 	ada actions
 

@@ -90,7 +90,7 @@ func effectiveLevel(c chat.Summary, level chat.NotifyLevel) chat.NotifyLevel {
 	switch {
 	case level != chat.NotifyDefault:
 		return level
-	case level.Notifies(chat.NotifyReasons{InRoom: chat.IsRoom(c.Name)}):
+	case level.Notifies(chat.Reasons{InRoom: chat.IsRoom(c.Name)}):
 		return chat.NotifyEverything
 	}
 	return chat.NotifyMentions
