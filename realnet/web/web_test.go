@@ -131,7 +131,13 @@ func TestPageSize(t *testing.T) {
 		}
 	}
 	within("until the page runs", byPart[""], 120_000)
-	within("with the background fetches", total-byPart["admin"]-byPart["admin_dialogs"], 272_000)
+	// TestFirstVisitFetchesTheBudgetedParts checks this list in a browser.
+	notPrefetched, err := os.ReadFile("testdata/parts_not_prefetched.txt")
+	check(t, err)
+	for part := range strings.FieldsSeq(string(notPrefetched)) {
+		total -= byPart[part]
+	}
+	within("with the background fetches", total, 265_000)
 	delete(byPart, "")
 	for _, part := range slices.Sorted(maps.Keys(byPart)) {
 		within("the part "+part, byPart[part], 32_000)

@@ -1,5 +1,5 @@
 // Package emojiname validates and normalises the names of custom emoji. These rules need Unicode tables, which core
-// must not use. The web app reimplements Normalize and FromFileName in parts/admin_dialogs/emoji_names.js.
+// must not use. The web app reimplements Normalize and FromFileName in parts/team_emoji/emoji_names.js.
 package emojiname
 
 import (

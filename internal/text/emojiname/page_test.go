@@ -12,7 +12,7 @@ import (
 
 // The page names the files of a folder as the terminal does.
 func TestPageAgrees(t *testing.T) {
-	source, err := os.ReadFile("../../../realnet/web/page/parts/admin_dialogs/emoji_names.js")
+	source, err := os.ReadFile("../../../realnet/web/page/parts/team_emoji/emoji_names.js")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -179,6 +179,19 @@ func TestPrivateReplyAndMenu(t *testing.T) {
 	ada.seesNo("#talk .private")
 }
 
+// A private reply appears in a new tab even if nothing else there needs the code for bots.
+func TestPrivateReplyLoadsItsPart(t *testing.T) {
+	tier.Nightly(t, "page")
+	c, ada := startTeam(t, 1)
+	c.incidentBot(c.url)
+	ada.say("/incident preview")
+	ada.sees(".private", "Only you can see this")
+	c.give(chat.SetSlashCommand{Command: chat.SlashCommand{Name: "/incident"}, Remove: true})
+	ada.is("sessionStorage.clear(), true")
+	ada.reloadAndWait()
+	ada.sees(".private", "Only you can see this")
+}
+
 // The leader dies with a submission that no other server has confirmed. The bot receives it once.
 func TestSubmissionWhileLeaderIsKilled(t *testing.T) {
 	tier.Nightly(t, "page")

@@ -434,7 +434,7 @@ func TestStoragePersists(t *testing.T) {
 	tier.Nightly(t, "page")
 	ada := openWith(t, startCluster(t, 1).url,
 		"window.asked = 0; navigator.storage.persist = async () => !++window.asked;").signUp("ada")
-	ada.until("window.asked === 0")
+	ada.until("await (await importFile('chat/on_demand.js')).writing(), window.asked === 0")
 	ada.say("one")
 	ada.until("window.asked === 1")
 	ada.say("two")

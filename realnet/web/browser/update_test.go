@@ -65,6 +65,10 @@ func (p *tab) opensEveryPart(text string) {
 	draft := value[string](p, "all('textarea')[0].value")
 	p.write("textarea", "/")
 	p.sees("[role=option]", "/dm")
+	// These parts load only for a link, a bot or custom emoji. Releases may not have them.
+	p.write("textarea", "https://example.test")
+	p.keys(" ")
+	p.until("await window.Shared?.botViews?.(), await window.Shared?.teamEmoji?.(), true")
 	p.write("textarea", draft)
 	p.say("/poll ")
 	p.sees("dialog h2", "New poll")

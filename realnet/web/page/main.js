@@ -27,7 +27,6 @@ import {
 } from './chat/on_demand.js';
 import './chat/pending.js';
 import { avatarOf, directory, nameOf, onPeople, showFromDirectory } from './chat/people.js';
-import './chat/persist.js';
 import { goTo } from './chat/places.js';
 import { browseRooms, choosePerson, showDetails } from './chat/rooms.js';
 import { adminSection, closeAdministration, listenForAddress, panes, route } from './chat/routes.js';

@@ -452,7 +452,7 @@ export class Composer {
       placement: this.#also.checked && !c.repliesOnly ? 'PLACEMENT_BOTH' : 'PLACEMENT_THREAD',
       thread: root ? (this.#timeline.held(root) ?? state) : undefined,
       last: this.#timeline.lastMessage(),
-      withPreview: this.preview?.take() ?? ((same) => same),
+      withPreview: this.preview?.take(),
       isShown,
       beforeAsking: () => {
         if (!isShown() || this.#inputs !== inputs || theDialog().open)

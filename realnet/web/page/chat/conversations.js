@@ -280,13 +280,6 @@ export async function findPerson(name) {
 export const alertsOf = (id) =>
   /** @type {Alerts} */ (stored(`level ${id}`) || stored(`alerts ${id}`) || stored(`all ${id}`));
 
-/**
- * levelOf returns a conversation's effective notification level. By default, a room notifies only for mentions, but
- * still counts all unread messages.
- * @param {{id: number, name: string}} c
- */
-export const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');
-
 on('returning', () => askAhead(listQuery()));
 on('summary', take);
 

@@ -1,6 +1,7 @@
 // Copies a message's link or text to the clipboard. If the browser blocks that, the user is asked to copy it manually.
 
-import { dialog, field, textFields, theDialog, toast } from '../lib/dom.js';
+import { toast } from '../lib/dom.js';
+import { writing } from './on_demand.js';
 import { wholeLink } from './own_links.js';
 
 /** @param {string} text */
@@ -20,15 +21,6 @@ export async function copyLink(hash) {
     await navigator.clipboard.writeText(link);
     toast('Link copied. It works for anyone who can read this conversation.');
   } catch {
-    dialog(
-      'Link to this message',
-      field(
-        'Link',
-        'link',
-        { value: link, readOnly: true },
-        'Your browser blocked copying. Copy the link from this field.',
-      ),
-    );
-    textFields(theDialog())[0].select();
+    (await writing()).showLinkToCopy(link);
   }
 }

@@ -59,7 +59,7 @@ export function loader(part, start) {
 }
 
 export const administration = loader('admin', () => import('../parts/admin/admin.js'));
-export const adminDialogs = loader('admin_dialogs', () => import('../parts/admin_dialogs/admin_dialogs.js'));
+export const cleanup = loader('cleanup', () => import('../parts/cleanup/cleanup.js'));
 export const commanding = loader('commands', () => import('../parts/commands/commands.js'));
 export const erasing = loader('erasure', () => import('../parts/erasure/erasure.js'));
 export const finding = loader('find', () => import('../parts/find/find.js'));
@@ -70,6 +70,7 @@ export const resuming = loader('offline', () => import('../parts/offline/offline
 export const scheduling = loader('later', () => import('../parts/later/later.js'));
 export const sidebarMenus = loader('sections', () => import('../parts/sections/sections.js'));
 export const signingIn = loader('signin', () => import('../parts/signin/signin.js'));
+export const teamEmoji = loader('team_emoji', () => import('../parts/team_emoji/team_emoji.js'));
 export const threading = loader('thread', () => import('../parts/thread/thread.js'));
 export const uploading = loader('upload', () => import('../parts/upload/upload.js'));
 export const writing = loader('writing', () => import('../parts/writing/writing.js'));
@@ -112,7 +113,7 @@ on('earlierVote', ({ in: where, seq, emoji }, meaning) =>
 // startListeners loads the on-demand modules that only listen for events. It retries until it succeeds, because no user
 // action would load them.
 function startListeners() {
-  Promise.all([notifying(), erasing(), writing(), resuming(), scheduling(), botViews()]).catch(() => {
+  Promise.all([notifying(), erasing(), writing(), resuming(), scheduling()]).catch(() => {
     clearTimeout(startTimer);
     startTimer = setTimeout(startListeners, 10000);
   });
@@ -120,8 +121,8 @@ function startListeners() {
 
 // prefetch downloads the on-demand modules into the browser's cache while the origin server is reachable, which also
 // works without a service worker. It also starts the modules that listen for events: upload (pasted or dropped files),
-// notifications (messages), writing (keys), offline (the conversation list), later (scheduled messages and reminders),
-// bots (private replies and forms) and erasure.
+// notifications (messages), writing (keys), offline (the conversation list), later (scheduled messages and reminders)
+// and erasure.
 export const prefetch = () =>
   Promise.allSettled([
     uploading(),
@@ -136,7 +137,7 @@ export const prefetch = () =>
       'sections',
       'commands',
       'rich',
-      ...(state.me.admin ? ['admin', 'admin_dialogs'] : []),
+      ...(state.me.admin ? ['admin', 'cleanup', 'previews', 'team_emoji'] : []),
     ]
       .flatMap(linksOf)
       .map(fetchFile),

@@ -11,12 +11,12 @@ import { utf8 } from '../lib/bytes.js';
 import { showError } from '../lib/dom.js';
 import { emit, state } from '../lib/state.js';
 import { correct, post } from '../net/sender.js';
-import { withFiles } from './attachments.js';
+import { previewIn, withFiles } from './attachments.js';
 import { ORIGINAL_OFFLINE, whyRetargeted } from './composer_target.js';
 import { backUp, dropBackup } from './draft_backup.js';
 import { fetchAgain, isConfirmed, retarget, targetOf } from './drafts.js';
 import { leadingEmoji } from './lone_emoji.js';
-import { commanding } from './on_demand.js';
+import { commanding, writing } from './on_demand.js';
 import { fileNamesOf, finished, outboxEntry } from './outgoing.js';
 import { titleOf } from './people.js';
 import { SLASH_COMMAND, mayPost, withAccountNames } from './questions.js';
@@ -32,7 +32,7 @@ import { giveBack } from './returned_texts.js';
  * @property {Sent.Placement} placement where a reply in a thread appears
  * @property {{index: number}} [thread] the thread's root message, or an upper bound for its log index
  * @property {Message} [last] the newest message, which "+:emoji:" reacts to
- * @property {(draft: Draft) => Draft} withPreview adds the link preview that the composer showed
+ * @property {(draft: Draft) => Draft} [withPreview] adds the message's link preview
  * @property {() => boolean} isShown reports whether the composer has stayed in this conversation or thread
  * @property {() => void} beforeAsking throws if a dialog would interrupt the user's next message
  * @property {() => void} onPost is called when the text turns out to be a new message
@@ -147,6 +147,7 @@ async function prepareMessage(s, typed) {
   const correctCommand = (name, length) => (s.draft = { ...s.draft, text: name + s.draft.text.slice(length) });
   const isWanted = (edit && !pending) || (await mayPost(s.c, body, s.beforeAsking, !edit && correctCommand));
   if (!isWanted) throw new Error();
+  if (edit && previewIn(edit.message)) s.withPreview ??= (await writing()).keepPreview;
   return () => (edit && pending ? editPending(s, edit.message, body) : postMessage(s, body));
 }
 
@@ -163,6 +164,9 @@ async function refreshTarget(s, target) {
   if (!targetOf(s.draft)) throw new Error(whyRetargeted(was, s.draft));
 }
 
+/** wholeDraft returns a submission's draft with its final text and link preview. @param {Submission} s @param {string} text */
+const wholeDraft = ({ draft, withPreview = (same) => same }, text) => withPreview({ ...draft, text });
+
 /**
  * editPending edits a message that is still in the outbox. If it has meanwhile been delivered, it posts an ordinary edit.
  * @param {Submission} s
@@ -170,7 +174,7 @@ async function refreshTarget(s, target) {
  * @param {string} body
  */
 async function editPending(s, message, body) {
-  if (await correct(`${message.pending}`, s.withPreview({ ...s.draft, text: body }).text)) return;
+  if (await correct(`${message.pending}`, wholeDraft(s, body).text)) return;
   await refreshTarget(s, message);
   if (s.draft.edit?.message.pending)
     throw new Error('Not saved, because this message may already have been delivered. Save again once it is sent.');
@@ -178,9 +182,9 @@ async function editPending(s, message, body) {
 }
 
 /** @param {Submission} s @param {string} body */
-function postMessage({ id, c, root, draft, due, placement, thread, onPost, withPreview }, body) {
-  const whole = withPreview({ ...draft, text: body });
-  const entry = outboxEntry(c, root, whole, { due, placement, target: targetOf(draft) ?? thread });
+function postMessage(s, body) {
+  const { id, c, root, draft, due, placement, thread, onPost } = s;
+  const entry = outboxEntry(c, root, wholeDraft(s, body), { due, placement, target: targetOf(draft) ?? thread });
   if (!draft.edit) onPost();
   return post(entry, id);
 }

@@ -64,6 +64,17 @@ async function keepWorker() {
 }
 
 /**
+ * isWorthCaching reports whether this browser is likely to need a file. Only administrators cache the administration UI,
+ * which they need most when the origin server is down, and the rarely used parts. url may be from another version, so
+ * '/admin' must match the administration UI in every version.
+ * @param {string} url
+ */
+const isWorthCaching = (url) =>
+  url.includes('/parts/bots/')
+    ? document.querySelector('link[href*="/parts/bots/"]')
+    : state.me.admin || !/\/(admin|cleanup|previews|team_emoji)/.test(url);
+
+/**
  * keep caches a version's files, so that the next load uses that version. index.html is written last, so a partly
  * cached version is never used.
  * @param {Page} page
@@ -75,9 +86,7 @@ async function keep(page, replace) {
   const before = await versionOf(await cache.match('/', { ignoreVary: true }));
   if (before && before !== page.version && !replace) return;
   const kept = (await cache.keys()).map(({ url }) => new URL(url).pathname);
-  // Only administrators cache the parts for administration, which they need most when the origin server is down. page
-  // may be from another version, so in every version '/admin' must match exactly those files.
-  const missing = page.files.filter(({ url }) => !kept.includes(url) && (!url.includes('/admin') || state.me.admin));
+  const missing = page.files.filter(({ url }) => !kept.includes(url) && isWorthCaching(url));
   const responses = await Promise.all(missing.map((file) => Start.download(file)));
   try {
     await Promise.all(missing.map(({ url }, i) => cache.put(url, responses[i])));

@@ -75,15 +75,6 @@ export const signs = signsOf(facts());
 export const newReplies = (conversation, root, from = signs) =>
   from.conversations.get(conversation)?.threads.find((t) => t.root === root)?.n ?? 0;
 
-/**
- * countOf returns a single unread count, for places without room for separate message and mention counts.
- * @param {{id: number}} c
- */
-export function countOf({ id }) {
-  const sign = signs.conversations.get(id);
-  return sign ? Math.max(sign.unread, sign.mentions) : 0;
-}
-
 /** @param {import('./unread.js').Mention} m */
 export function isUnseen(m) {
   const sign = signs.conversations.get(m.conversation);

@@ -8,7 +8,7 @@ import { count } from '../../lib/numbers.js';
 import { askNow } from '../../net/connection.js';
 import { Refusal } from '../../net/refusals.js';
 import { linkTo } from '../../chat/conversations.js';
-import { adminDialogs } from '../../chat/on_demand.js';
+import { cleanup } from '../../chat/on_demand.js';
 import { directory, headingOf, showFromDirectory, titleOf } from '../../chat/people.js';
 import { renderLine } from '../../chat/text.js';
 import { deleteRoom } from './erasure.js';
@@ -52,7 +52,7 @@ export function roomsSection() {
       }),
   });
   const createRoom = () => showFromDirectory('Create a room', (loaded) => loaded.createRoom());
-  const cleanRooms = async () => (await adminDialogs()).cleanRooms();
+  const cleanRooms = async () => (await cleanup()).cleanRooms();
   return {
     content: [
       el('div.buttons', button('Create a room', createRoom, '.primary'), button('Clean up', cleanRooms)),

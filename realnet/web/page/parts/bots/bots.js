@@ -1,4 +1,5 @@
-// The entry point for what bots add to a conversation. It is loaded after the first screen.
+// The entry point for what bots add to a conversation. It is loaded when a use becomes likely (see
+// parts/notifications/bot_check.js).
 //
 //   interaction.js    sending a click, command or submission
 //   buttons.js        the controls below a message
@@ -14,5 +15,6 @@ import './item_rows.js';
 
 export { drawButtons } from './buttons.js';
 export { interact } from './interaction.js';
+export { assumeNoItems } from './items.js';
 
 refreshItems();

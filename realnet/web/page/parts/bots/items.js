@@ -28,6 +28,11 @@ addRefusals({
 /** privateItems returns the items, oldest first. It returns undefined until they have been fetched. */
 export const privateItems = () => items;
 
+// assumeNoItems says that the list was empty before this part loaded, so that the first items are announced as new.
+export function assumeNoItems() {
+  items ??= [];
+}
+
 /** @param {(list: Item[], before?: Item[]) => void} listener is called when the list has changed */
 export const onItems = (listener) => listeners.push(listener);
 

@@ -27,6 +27,7 @@ export const knowsBotCommands = () => Boolean(registered);
 export async function refreshBotCommands() {
   const reply = await askNow({ listSlashCommands: {} }).catch(() => null);
   if (reply) registered = reply.slashCommands.commands;
+  if (registered?.length) botViews().catch(() => {}); // running a command tries again
 }
 
 // refreshForCompletion is like refreshBotCommands, but can be called at every keystroke.

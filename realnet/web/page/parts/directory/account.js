@@ -16,7 +16,7 @@ import { count } from '../../lib/numbers.js';
 import { forgetDrafts, on, sleep, state, teamName } from '../../lib/state.js';
 import { askNow, request } from '../../net/connection.js';
 import { forgetOutbox, run, runNow, unsentTexts } from '../../net/sender.js';
-import { adminDialogs, notifying, showHelp, signingIn } from '../../chat/on_demand.js';
+import { notifying, showHelp, signingIn, teamEmoji } from '../../chat/on_demand.js';
 import { avatarOf, labelOf, nameOf } from '../../chat/people.js';
 import { PROVED, newPasswordField } from '../../chat/signin.js';
 import { nameAfterDeletion, renderConsequences, tryBelongings } from './belongings.js';
@@ -93,7 +93,7 @@ export function showAccount() {
       !openAuth && !bot && !linked && entry('Change password', 'The password you sign in with', changePassword),
       entry('Blocked people', 'People who cannot message you', showBlocked),
       entry('Custom emoji', 'Add or remove your team’s emoji', () =>
-        showPart('Custom emoji', adminDialogs, (loaded) => loaded.manageEmoji()),
+        showPart('Custom emoji', teamEmoji, (loaded) => loaded.manageEmoji()),
       ),
       entry('Help', 'Formatting and keyboard shortcuts', showHelp),
       el('li.destructive', button('Delete account', deleteAccount, '.quiet.destructive')),

@@ -19,7 +19,7 @@ import { count } from '../../lib/numbers.js';
 import { state } from '../../lib/state.js';
 import { askNow } from '../../net/connection.js';
 import { linkTo } from '../../chat/conversations.js';
-import { adminDialogs } from '../../chat/on_demand.js';
+import { cleanup } from '../../chat/on_demand.js';
 import { headingOf } from '../../chat/people.js';
 import { changeRoom } from '../../chat/rooms.js';
 import { renderPlain } from '../../chat/text.js';
@@ -100,8 +100,8 @@ function listRooms(archived) {
   });
   const actions = [
     !state.me.guest && button('Create a room', () => createRoom(typed.trim()), '.primary'),
-    button('Leave multiple', async () => (await adminDialogs()).leaveRooms()),
-    state.me.admin && button('Clean up', async () => (await adminDialogs()).cleanRooms()),
+    button('Leave multiple', async () => (await cleanup()).leaveRooms()),
+    state.me.admin && button('Clean up', async () => (await cleanup()).cleanRooms()),
   ];
   const others = button(archived ? 'Active rooms' : 'Archived rooms', () => listRooms(!archived), '.link');
   dialog(

@@ -13,7 +13,16 @@ import { avatarOf, everybody, labelOf, othersIn, personOf, titleOf, updateDirect
 import { fold } from '../../chat/text.js';
 import { accountsInList } from '../../chat/typed_names.js';
 import { allUserGroups } from '../../chat/usergroups.js';
-import { countOf } from '../../chat/waiting.js';
+import { signs } from '../../chat/waiting.js';
+
+/**
+ * countOf returns a single unread count, for places without room for separate message and mention counts.
+ * @param {{id: number}} c
+ */
+function countOf({ id }) {
+  const sign = signs.conversations.get(id);
+  return sign ? Math.max(sign.unread, sign.mentions) : 0;
+}
 
 /**
  * An autocomplete option with its ranking keys. near marks a member of the current conversation, or one of the user's

@@ -26,7 +26,7 @@ import { aboutMessage, post, resend, runNow, update } from '../../net/sender.js'
 import { showLater } from '../../chat/activity_lists.js';
 import { previewImageOf, previewIn, renderBrief, textOf, withFiles } from '../../chat/attachments.js';
 import { joined } from '../../chat/conversations.js';
-import { adminDialogs } from '../../chat/on_demand.js';
+import { writing } from '../../chat/on_demand.js';
 import { mayPost, withAccountNames } from '../../chat/questions.js';
 import { FilesField } from './files_field.js';
 import { allItems, isMessage, isOwnReminder, isStatusEnd, manage, readItems, runOn } from './items.js';
@@ -247,7 +247,7 @@ export function change(item, c) {
     if (words === null) return;
     const hasText = isReworded || files.isChanged();
     const hasTime = due > 0 && (time.isChanged() || !item.due);
-    const preview = previewIn(item) ? (await adminDialogs()).keptPreviewLine(item, words) : '';
+    const preview = previewIn(item) ? (await writing()).keptPreviewLine(item, words) : '';
     /** @param {Received.File[]} chosen */
     const run = (chosen) => {
       const all = chosen.filter((f) => preview || f !== previewImageOf(item));

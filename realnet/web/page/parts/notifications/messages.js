@@ -9,7 +9,7 @@ import { count } from '../../lib/numbers.js';
 import { isGroup, isRoom, on, state } from '../../lib/state.js';
 import { ask } from '../../net/connection.js';
 import { summaryOf } from '../../chat/attachments.js';
-import { alertsOf, joined, levelOf, linkTo, pushedMessage, threadMessages } from '../../chat/conversations.js';
+import { alertsOf, joined, linkTo, pushedMessage, threadMessages } from '../../chat/conversations.js';
 import { broadcastIn, isTold, mentionsReader } from '../../chat/markup.js';
 import { labelOf, titleOf } from '../../chat/people.js';
 import { linkToMessage } from '../../chat/places.js';
@@ -22,6 +22,13 @@ import { hasWebPush, isOn } from './device.js';
 import { ring } from './ring.js';
 import { show, threadActivity } from './shown.js';
 import { chime, isSoundOn, silence } from './sound.js';
+
+/**
+ * levelOf returns a conversation's effective notification level. By default, a room notifies only for mentions, but
+ * still counts all unread messages.
+ * @param {{id: number, name: string}} c
+ */
+const levelOf = (c) => alertsOf(c.id) || (isRoom(c) ? 'mentions' : 'all');
 
 // The number of recent messages fetched per conversation to find those missed while offline or paused.
 const LOOK_BACK = 50;

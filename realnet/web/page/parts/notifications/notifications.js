@@ -10,9 +10,11 @@
 //   keywords.js   the form for keywords, and the line that names them below a message
 //   travel.js     the offer to move quiet hours and the profile to this device's time zone
 //   call_once.js  sending the request for a test notification
+//   bot_check.js  loading parts/bots when the account has private replies or the team has slash commands
 //   refusals.js   error messages
 
 import './refusals.js';
+import './bot_check.js';
 import './messages.js';
 import './travel.js';
 

@@ -6,7 +6,7 @@ import { count } from '../../lib/numbers.js';
 import { state, store, stored } from '../../lib/state.js';
 import { isTouchScreen } from '../../lib/touch.js';
 import { recentEmoji } from '../../chat/activity.js';
-import { adminDialogs } from '../../chat/on_demand.js';
+import { teamEmoji } from '../../chat/on_demand.js';
 import { entryOf, loadCategories, search, withTone } from './table.js';
 import { renderAnyEmoji } from './team.js';
 
@@ -268,7 +268,7 @@ class Picker {
 
 const addButton = () =>
   Object.assign(
-    button(icon('M10 4v12M4 10h12'), async () => (await adminDialogs()).manageEmoji(), '.icon'),
+    button(icon('M10 4v12M4 10h12'), async () => (await teamEmoji()).manageEmoji(), '.icon'),
     { ariaLabel: 'Custom emoji', title: 'Add or remove custom emoji' },
   );
 

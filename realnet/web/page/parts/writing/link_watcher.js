@@ -6,12 +6,15 @@
 /** @import { Draft } from '../../chat/drafts.js' */
 import { on } from '../../lib/state.js';
 import { previewIn } from '../../chat/attachments.js';
-import { adminDialogs } from '../../chat/on_demand.js';
+import { loader } from '../../chat/on_demand.js';
 import { panes } from '../../chat/routes.js';
+import { linksIn, withKeptPreview } from './kept_preview.js';
+
+const linkPreviews = loader('previews', () => import('../previews/previews.js'));
 
 export class LinkWatcher {
   #input;
-  /** @type {import('../admin_dialogs/link_preview.js').PreviewField | undefined} */
+  /** @type {import('../previews/previews.js').PreviewField | undefined} */
   #field;
   /** @type {[Conversation, number, Draft] | undefined} */
   #shown;
@@ -39,7 +42,9 @@ export class LinkWatcher {
     else if (draft.edit && previewIn(draft.edit.message)) this.#load();
   }
 
+  /** @returns {((draft: Draft) => Draft) | undefined} */
   take() {
+    if (this.#field?.hasDroppedPreview()) return (draft) => withKeptPreview(draft, '');
     return this.#field?.take();
   }
 
@@ -49,9 +54,9 @@ export class LinkWatcher {
   }
 
   async #load() {
-    const part = await adminDialogs().catch(() => null); // the next link tries again
+    const part = await linkPreviews().catch(() => null); // the next link tries again
     if (part && !this.#field && this.#shown) {
-      this.#field = new part.PreviewField(this.#input);
+      this.#field = new part.PreviewField(this.#input, linksIn);
       this.#field.show(...this.#shown);
     }
     return this.#field;

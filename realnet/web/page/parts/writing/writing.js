@@ -15,6 +15,7 @@ import './list_copy.js';
 import { continueList, toggleMarker } from './list_items.js';
 import './notices.js';
 import { noteCaret, prepareForLines, splitStyles } from './open_style.js';
+import './persist.js';
 import { BOLD, CODE, ITALIC, STRIKE } from './styled_line.js';
 import { linkIn, setLink, stylesAtCaret, toggleStyle } from './styles.js';
 import { addToolbars } from './toolbar.js';
@@ -24,6 +25,8 @@ import './unsaved.js';
 export { pastedText };
 
 export { showHelp };
+export { showLinkToCopy } from './blocked_copy.js';
+export { keepPreview, keptPreviewLine } from './kept_preview.js';
 export { offerDraft } from './unsent_texts.js';
 
 /** explainFailure says why a formatting command has changed nothing. @param {HTMLTextAreaElement} input */

@@ -7,10 +7,9 @@
 /** @import { Draft } from '../../chat/drafts.js' */
 import { afterClose, button, el, fill, icon, theDialog } from '../../lib/dom.js';
 import { state } from '../../lib/state.js';
-import { isCorrectable, messagesOf, textsIn, update } from '../../net/sender.js';
 import { chosenServer } from '../../net/servers.js';
 import { previewIn, withFiles } from '../../chat/attachments.js';
-import { endsInCode, parse } from '../../chat/markup.js';
+import { endsInCode } from '../../chat/markup.js';
 import { uploading, withViews } from '../../chat/on_demand.js';
 import { looksLikeCommand, whyTooLong, writtenIn } from '../../chat/submission.js';
 
@@ -36,10 +35,6 @@ const NOTICE_MS = 400;
  * @type {Map<string, Offer>}
  */
 const offers = new Map();
-
-/** @param {string} text */
-const linksIn = (text) =>
-  parse(text).flatMap(({ spans }) => spans.map(({ target }) => target).filter((url) => /^https?:/.test(url)));
 
 /**
  * fetchPreview asks only the current server, because a retry would fetch the link twice.
@@ -80,44 +75,11 @@ async function uploadImage(base64) {
   };
 }
 
-/** dropPendingImage removes the preview's image from a message that is still in the outbox. @param {string} id */
-const dropPendingImage = (id) =>
-  update((box) => {
-    const line = textsIn(box).find((other) => other.id === id);
-    if (!line?.text || !isCorrectable(line) || line.files?.[0]?.name !== IMAGE_NAME) return;
-    line.files.shift();
-    line.text = line.text.replace(IMAGE_LINE, '');
-    for (const message of messagesOf(line))
-      Object.assign(message, { body: message.body?.replace(IMAGE_LINE, ''), files: message.files?.slice(1) });
-  });
-
-/**
- * withKeptPreview returns an edit's draft with the lines that remain of its message's preview.
- * @param {Draft} draft
- * @param {string} lines
- */
-function withKeptPreview(draft, lines) {
-  const message = draft.edit?.message;
-  if (!message?.pending || !message.files) return { ...draft, text: draft.text + lines };
-  // The outbox adds the lines of a pending message's attachments itself.
-  if (!lines && previewIn(message)?.[5]) dropPendingImage(message.pending).catch(() => {}); // the edit reports it
-  return { ...draft, text: draft.text + lines.replace(IMAGE_LINE, '') };
-}
-
-/**
- * keptPreviewLine returns the line of a message's preview if a new text still has its link, or an empty string.
- * @param {{body: string}} m
- * @param {string} text
- */
-export function keptPreviewLine(m, text) {
-  const [lines = '', url = ''] = previewIn(m) ?? [];
-  return linksIn(text).includes(url) ? lines.replace(IMAGE_LINE, '') : '';
-}
-
 // A PreviewField shows the preview that a composer's message will have.
 export class PreviewField {
   #element = el('div.link-draft', { role: 'status' });
   #input;
+  #linksIn;
   #key = ''; // the draft's key in offers
   /** @type {Draft} */
   #draft = { text: '' };
@@ -126,8 +88,9 @@ export class PreviewField {
   /** @type {Animation | undefined} */
   #fadeIn;
 
-  /** @param {HTMLTextAreaElement} input */
-  constructor(input) {
+  /** @param {HTMLTextAreaElement} input @param {(text: string) => string[]} linksIn */
+  constructor(input, linksIn) {
+    this.#linksIn = linksIn;
     this.#input = input;
     input.after(this.#element);
   }
@@ -138,20 +101,26 @@ export class PreviewField {
     this.#key = `${c.name}/${root}`;
     this.#draft = draft;
     const offer = offers.get(this.#key);
-    if (offer && !linksIn(draft.text).includes(offer.url)) {
+    if (offer && !this.#linksIn(draft.text).includes(offer.url)) {
       offer.image?.discard();
       offers.delete(this.#key);
     }
     this.#render();
   }
 
+  // hasDroppedPreview reports whether the message that is being edited has a preview which the composer doesn't show.
+  hasDroppedPreview() {
+    const { edit } = this.#draft;
+    return Boolean(edit && previewIn(edit.message) && !this.#shown);
+  }
+
   /**
-   * take returns a function that adds the preview which the user has seen to the draft that is being sent.
+   * take returns a function that adds the preview which the user has seen to a new message's draft.
    * @returns {((draft: Draft) => Draft) | undefined}
    */
   take() {
     const lines = this.#shown;
-    if (this.#draft.edit) return (draft) => withKeptPreview(draft, lines);
+    if (this.#draft.edit) return undefined;
     const offer = offers.get(this.#key);
     if (!offer || !lines || this.#fadeIn?.playState !== 'finished') return undefined;
     offers.delete(this.#key);
@@ -169,7 +138,7 @@ export class PreviewField {
     const { text, edit } = this.#draft;
     const old = offers.get(key);
     if (edit || state.me.guest || old?.line || old?.isFetching) return;
-    const url = linksIn(piece).find((link) => link !== old?.url && linksIn(text).includes(link));
+    const url = this.#linksIn(piece).find((link) => link !== old?.url && this.#linksIn(text).includes(link));
     if (!url || !this.#mayHave('') || endsInCode(text.slice(0, this.#input.selectionEnd))) return;
     offers.set(key, { url, isFetching: true });
     const fetching = offers.get(key);
@@ -197,7 +166,7 @@ export class PreviewField {
     const { edit } = this.#draft;
     if (edit) {
       const [lines, url] = previewIn(edit.message) ?? [];
-      return lines && !this.#isRemovedFromEdit && linksIn(edit.text).includes(url) ? lines : '';
+      return lines && !this.#isRemovedFromEdit && this.#linksIn(edit.text).includes(url) ? lines : '';
     }
     const offer = offers.get(this.#key);
     return offer?.line ? `\n${offer.line}${offer.image ? IMAGE_LINE : ''}` : '';

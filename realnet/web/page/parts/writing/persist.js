@@ -4,8 +4,8 @@
 // Firefox shows a permission prompt, so the app asks only right after the user has sent a message, and at most once a
 // week.
 
-import { on } from '../lib/state.js';
-import { textsIn } from '../net/sender.js';
+import { on } from '../../lib/state.js';
+import { textsIn } from '../../net/sender.js';
 
 const ASK_AGAIN_MS = 7 * 24 * 3600 * 1000;
 
