@@ -40,7 +40,7 @@ func Texts(t testing.TB, top string) (texts []Text) {
 	t.Helper()
 	tree := os.DirFS(top)
 	for _, root := range []string{"README.md", "docs", "cmd/parley", "cmd/parleyd", "core", "realnet",
-		"internal/backup", "internal/daemon", "internal/server", "internal/slack", "internal/terminal",
+		"internal/backup", "internal/daemon", "internal/health", "internal/server", "internal/slack", "internal/terminal",
 		"cmd/parleystorm/README.md", "linearizability/README.md", "sim/README.md"} {
 		err := fs.WalkDir(tree, root, func(path string, e fs.DirEntry, err error) error {
 			code := strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") &&
@@ -115,7 +115,7 @@ func serverDirCommand(n ast.Node) (command string, ok bool) {
 	return text + " --data " + runtimeValue, len(others) == 0 && strings.HasPrefix(text, "parleyd ")
 }
 
-var helpName = regexp.MustCompile(`^(Long|Short|Example|Agent|short|help|\w*Usage|\w*Var|Bool)$`)
+var helpName = regexp.MustCompile(`^(Long|Short|Example|Agent|short|help|examples|\w*Usage|\w*Var|Bool)$`)
 
 // isHelp reports whether a node sets a help text, or defines a flag.
 func isHelp(n ast.Node) bool {
