@@ -56,8 +56,11 @@ func TestRestoreOneRoom(t *testing.T) {
 	s.o.sees(restore+" --yes", cli.ExitOK, "already")
 	s.o.sees("room list", cli.ExitOK, "private")
 	if m := history()[root-1]; m.Time != before[root-1].Time || m.Date != before[root-1].Date ||
-		m.Text() != "the plan" || m.Activity.Replies != 1 {
+		m.Text() != "the plan" {
 		t.Errorf("%+v was %+v", m, before[root-1])
+	}
+	if a := history()[root-1].Activity; a.LastReply != root+1 || a.Replies != 0 {
+		t.Errorf("the thread is %+v, want only the erased reply, which does not count", a)
 	}
 	zip, _ := s.export("--private")
 	all, _ := rewriteZip(t, zip, func(text string) string { return text })
