@@ -45,7 +45,8 @@ func tryIncidents(t *testing.T, c *apiCluster, program string, args ...string) {
 		c.ada.does(client.Submit(&form, chat.Values{{"Oops"}, {"#ops"}}))
 		form = awaitForm(chat.FormOpen)
 		objection := form.Form.Decode().Fields[0].Error
-		if t.Logf("the form %q rejects the title \"Oops\": %s", form.Form.Decode().Title, objection); objection == "" {
+		t.Logf("the form %q rejects the title \"Oops\": %s", form.Form.Decode().Title, objection)
+		if objection == "" {
 			t.Fatalf("the form has no error:\n%s", bot.Log.String())
 		}
 		submit := client.Submit(&form, chat.Values{{title}, {"#ops"}})
@@ -64,7 +65,8 @@ func tryIncidents(t *testing.T, c *apiCluster, program string, args ...string) {
 		c.ada.does(choice)
 		posts := c.arrives("Incident: " + title + "\nStatus: resolved")
 		declared := strings.Count(bot.Log.String(), "declaring "+title)
-		if t.Logf("%q: declared %d time, and resolved from the menu of %d message", title, declared, posts); declared != 1 {
+		t.Logf("%q: declared %d time, and resolved from the menu of %d message", title, declared, posts)
+		if declared != 1 {
 			t.Errorf("want the incident declared once:\n%s", bot.Log.String())
 		}
 	}

@@ -33,7 +33,8 @@ type privateState struct {
 // readPrivateItems fetches the list in the background, one request at a time.
 func (m *shell) readPrivateItems() {
 	p := &m.private
-	if p.isStale = p.isFetching; p.isFetching || m.Link == nil || !m.Profile.Device.Known() {
+	p.isStale = p.isFetching
+	if p.isFetching || m.Link == nil || !m.Profile.Device.Known() {
 		return
 	}
 	p.isFetching = true

@@ -41,7 +41,8 @@ func (m *model) privateItemsIn(p *pane) (list []event.Private) {
 		isAboveWindow := p.hasOlder && (len(p.messages) == 0 || item.After < p.messages[0].Seq)
 		isInPlace := item.Thread == p.root && !isAboveWindow
 		isInOpenThread := m.thread != nil && m.thread.root == item.Thread
-		item.isStray = item.isStray || (item.IsUnread() && !isInPlace && p.root == 0 && !isInOpenThread)
+		isOutOfSight := !isInPlace && p.root == 0 && !isInOpenThread
+		item.isStray = item.isStray || (item.IsUnread() && isOutOfSight)
 		shown := item.Private
 		switch {
 		case item.Kind != chat.PrivateForm && isInPlace:

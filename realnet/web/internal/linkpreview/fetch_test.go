@@ -122,7 +122,8 @@ func TestFetch(t *testing.T) {
 
 	page, err := fetch(t.Context(), site+"/to?/page?/to?/wide")
 	size, _ := jpeg.DecodeConfig(bytes.NewReader(page.Image))
-	if err != nil || page.Title != "Plan" || size.Width != 320 || size.Height != 160 || bytes.Contains(page.Image, []byte("trailer")) {
+	isScaled := size.Width == 320 && size.Height == 160
+	if err != nil || page.Title != "Plan" || !isScaled || bytes.Contains(page.Image, []byte("trailer")) {
 		t.Errorf("got %q with an image of %d×%d: %v", page.Title, size.Width, size.Height, err)
 	}
 	withoutImage := []string{"/long", "/page?/huge", "/page?/heavy", "/page?/svg", "/page?/missing"}

@@ -100,10 +100,10 @@ func (c *response) handleBody(contentType string, body []byte) error {
 		c.args, err = readArguments("", contentType, body)
 		return err
 	})
-	if err == nil && c.isAck && !c.hasContent() && !c.args.flag("delete_original") && !c.echoesCommand() {
-		return nil
-	}
 	if err == nil {
+		if c.isAck && !c.hasContent() && !c.args.flag("delete_original") && !c.echoesCommand() {
+			return nil
+		}
 		err = c.catchUp()
 	}
 	if err == nil {
