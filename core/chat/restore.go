@@ -66,8 +66,8 @@ func (c ConfirmRestore) apply(s *State, x execution) {
 // hasPendingWork reports whether the state has work with effects outside the cluster.
 func (re *restores) hasPendingWork(now int64) bool {
 	s := re.s
-	return s.interactions.hasPending(now) || s.mail.hasPending() || s.notifications.AlertCount() > 0 ||
-		!s.privateItems.IsEmpty() || s.bots.hasPendingEnvelopes()
+	hasBotWork := s.interactions.hasPending(now) || !s.privateItems.IsEmpty() || s.bots.hasPendingEnvelopes()
+	return hasBotWork || s.mail.hasPending() || s.notifications.AlertCount() > 0
 }
 
 func (re *restores) dropPendingWork(at Stamp, out *Outcome) {

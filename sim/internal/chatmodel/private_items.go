@@ -174,7 +174,7 @@ func (m *Model) findRecipient(uid chat.UID, id chat.ConversationID, thread uint6
 	user := m.Account(uid)
 	v := m.Conversation(id)
 	switch {
-	case user == nil || v == nil || !user.Exists() || user.IsIntegration() || v.Member(user, Now) == nil:
+	case user == nil || v == nil, !user.Exists() || user.IsIntegration() || v.Member(user, Now) == nil:
 		return nil, nil, chat.NotMember
 	case thread != 0 && (thread < v.FirstReadableSeq(user, Now) || thread > v.Last()):
 		return nil, nil, chat.NoSuchMessage

@@ -138,8 +138,10 @@ func plainVariant(r rune) rune {
 // isOptionalAccent reports whether writers may omit an accent after a letter. Greek capitals have no accents, Russian
 // usually writes ё as е, and lower-casing İ can leave a dot.
 func isOptionalAccent(letter, accent rune) bool {
-	isGreek := 'α' <= letter && letter <= 'ω'
-	return (isGreek && isAccent(accent)) || (letter == 'е' && accent == 0x308) || (letter == 'i' && accent == 0x307)
+	if 'α' <= letter && letter <= 'ω' {
+		return isAccent(accent)
+	}
+	return (letter == 'е' && accent == 0x308) || (letter == 'i' && accent == 0x307)
 }
 
 // hangulSyllable returns the syllable that a Korean letter forms with the previous character, or 0. See section 3.12 of
