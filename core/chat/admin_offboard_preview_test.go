@@ -328,6 +328,7 @@ func TestFateOfEverythingAnAccountOwns(t *testing.T) {
 	delete(byName, "scheduled_news")     // see TestBotHolderLearnsOfAFailure
 	delete(byName, "scheduled_leap")     // see TestRewindAfterAClockJump
 	delete(byName, "interaction")        // see TestClickEndsWithAccess
+	delete(byName, "interaction_source") // deleted with its interaction
 	delete(byName, "private_item")       // see TestPrivateItemsEnd
 	delete(byName, "slash_command")      // see TestBlocksAreErased, as for the next
 	delete(byName, "bot_backlog")

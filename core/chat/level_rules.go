@@ -117,6 +117,7 @@ const (
 	LevelPrivateItems       = Level14 // bots have private replies, menus and forms
 	levelPromotedGuests     = Level14 // a guest who becomes a member joins the default rooms
 	LevelRestoredOwnersOnly = Level14 // a restored room keeps the option that only owners can post
+	levelRestoredRemovals   = Level14 // a restore repeats the removal of a message that Parley itself posted
 	LevelRevocationTable    = Level14 // revocationTable decides which credentials are revoked
 	levelWatchedBots        = Level14 // restoring a backup keeps the list of watched bots
 )

@@ -41,6 +41,12 @@ func (g *generator) answers() []any {
 	s := g.s
 	reports, _ := s.reports.Reports(0, 0, 999)
 	all := []any{s.Exportable(), s.imports.ImportSite(), reports, s.notifications.AlertCount(), s.notifications.Subscribers(), s.erasure.Aging(g.at.Time), s.Lapsed(g.at.Time)}
+	for i, r := range reports {
+		if r.Erased != nil { // compare the message instead of its address
+			all = append(all, *r.Erased)
+			reports[i].Erased = nil
+		}
+	}
 	for _, a := range s.byKey {
 		own, _ := s.ListConversations(a.uid, 0, 999, true)
 		rooms, _ := s.rooms.ListRooms(a.uid, "", 999)
