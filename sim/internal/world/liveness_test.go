@@ -282,16 +282,23 @@ func TestADebtIsDueWhenItsExcuseEnds(t *testing.T) {
 // nobody owes a new leader, and then it comes.
 func TestADeadLeaderIsNotMissedWhileItsPacketsStillArrive(t *testing.T) {
 	tier.Slow(t)
-	w := underWay(t, 1, func(p *plan.Plan) {
-		p.Network.LatePpm, p.Network.LateMax = 1_000_000, plan.Span(time.Minute)
-	})
-	w.Load(w.Leader(), func() bool { return !w.Healed() }) // it has much to say
-	w.Run(w.Now() + 6*time.Second)
-	died, owed := w.Now(), w.limits().leader
-	w.trial(&plan.Liveness{For: plan.Span(time.Second), Exiles: []plan.Exile{{On: plan.TheLeader, How: plan.Down}}})
-	if w.Failed() || w.Now() < died+owed {
-		t.Errorf("%v; %v after its death, and a leader is owed within %v", w.Failure(), w.Now()-died, owed)
+	for seed := range uint64(10) { // the packets leave a gap in some runs
+		w := underWay(t, seed+1, func(p *plan.Plan) {
+			p.Network.LatePpm, p.Network.LateMax = 1_000_000, plan.Span(time.Minute)
+		})
+		w.Load(w.Leader(), func() bool { return !w.Healed() }) // it has much to say
+		w.Run(w.Now() + 6*time.Second)
+		died, owed := w.Now(), w.limits().leader
+		w.trial(&plan.Liveness{For: plan.Span(time.Second), Exiles: []plan.Exile{{On: plan.TheLeader, How: plan.Down}}})
+		if w.Failed() {
+			t.Fatalf("%v; %v after its death, and a leader is owed within %v", w.Failure(), w.Now()-died, owed)
+		}
+		t.Logf("seed %d ended %v after its death, and a leader is owed within %v", seed+1, w.Now()-died, owed)
+		if w.Now() >= died+owed {
+			return
+		}
 	}
+	t.Error("the late packets never delayed the election beyond its usual limit")
 }
 
 // A sender waits longer after each snapshot that was refused. Healing does not end that pause.
